@@ -110,7 +110,9 @@ final class Grant {
 		this.renewalError = "";
 	}
 
-	/** At random, after a quarter to a third of the TTL, which spreads the load. */
+	/**
+	 * At random, which spreads the load: with a TTL of 10 s or more, after 2.5 to 3.3 s.
+	 */
 	private long nextRenewal(long renewedAt) {
 		long interval = this.terms.renewNanos();
 		long dueAt = renewedAt + (long) (interval * ThreadLocalRandom.current().nextDouble(0.8125, 1));

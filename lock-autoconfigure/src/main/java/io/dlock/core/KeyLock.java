@@ -57,6 +57,7 @@ final class KeyLock {
 
 	private @Nullable Request request;
 
+	/** It may be lost. Then it stays until its work releases it, or its time is over. */
 	private @Nullable HeldLease lease;
 
 	KeyLock(String name, RegistrySession session) {
@@ -198,7 +199,8 @@ final class KeyLock {
 			}
 			else {
 				Caller.Outcome outcome = Caller.Outcome.failed(cause, holder());
-				releaseIfUnneeded(); // then releaseTried is a new future
+				// This comes first, because a release replaces asked.releaseTried.
+				releaseIfUnneeded();
 				CompletableFuture<Void> unused = asked.releaseTried.thenRun(() -> caller.decide(outcome));
 			}
 		});
@@ -257,7 +259,10 @@ final class KeyLock {
 		}
 	}
 
-	/** With a note, no one waits: the lock would be handed over without the note. */
+	/**
+	 * A job stores a note of its run together with the grant. Such a request never waits,
+	 * because the lock would be handed over without the note.
+	 */
 	private AcquireRequest command(Request asked) {
 		Duration waited = this.callers.stream()
 			.filter((caller) -> caller.waits() && asked.terms.note() == null)

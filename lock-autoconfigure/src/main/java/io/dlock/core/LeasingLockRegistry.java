@@ -96,7 +96,7 @@ public final class LeasingLockRegistry implements LockRegistry {
 
 	/** Lets transactions keep the locks that are acquired in them. */
 	public void setTransactions(Transactions transactions) {
-		transactions.check(this::entered);
+		transactions.setEnteredLeases(this::entered);
 		this.threads.transactions = transactions;
 	}
 

@@ -13,10 +13,11 @@ import io.dlock.Lease;
 public interface Transactions {
 
 	/**
-	 * Checks leases before each commit. Called before the first lock is acquired.
+	 * Says which leases to check before each commit. Called before the first lock is
+	 * acquired.
 	 * @param entered returns the leases that the current thread has entered
 	 */
-	void check(Supplier<? extends Collection<HeldLease>> entered);
+	void setEnteredLeases(Supplier<? extends Collection<HeldLease>> entered);
 
 	/**
 	 * Whether this thread has something for which others may wait: it is in a

@@ -8,9 +8,10 @@
  * then gives the first caller a {@link HeldLease}.
  * <li><strong>Renew:</strong> {@link Renewals} renews the grants of all keys that are
  * due.
- * <li><strong>Hand over:</strong> the next caller of this instance gets the next lease
- * under the same grant, for 20 ms. Then {@link Releases} gives the grant back, and the
- * store tells the instance that has waited longest to ask again.
+ * <li><strong>Hand over:</strong> if the grant is younger than 20 ms, the next caller of
+ * this instance gets the next lease under it. Otherwise {@link Releases} gives it back,
+ * and the store grants the lock to the instance that has waited longest. That one learns
+ * of it when it asks again, after a message or a pause.
  * <li><strong>Lose:</strong> the lease ends when the store says so, or when no renewal
  * was confirmed in time. The key asks again if callers wait.
  * </ul>

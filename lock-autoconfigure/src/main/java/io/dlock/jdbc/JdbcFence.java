@@ -162,8 +162,8 @@ public final class JdbcFence {
 	}
 
 	/**
-	 * For a transaction that cannot compare versions. It reads nothing, or PostgreSQL
-	 * would refuse transactions under other locks.
+	 * For a serializable transaction, which the database compares itself. It reads
+	 * nothing, or PostgreSQL would refuse transactions under other locks.
 	 */
 	private void overwrite(Connection connection, Lease lease, Dialect dialect) throws SQLException {
 		String sql = "INSERT INTO %1$s (id, token, version) VALUES (?, ?, ?) %2$s token = ?, version = %1$s.version + 1"

@@ -73,8 +73,8 @@ final class RowQueue {
 			.toList();
 		// Instances that add the same rows in another order would wait for each other.
 		Comparator<RowWork> byName = Comparator.comparing((work) -> work.key);
-		run(table, due.stream().filter((work) -> !work.hasWaited).limit(GROUP).sorted(byName).toList());
-		run(table, due.stream().filter((work) -> work.hasWaited).limit(1).toList());
+		run(table, due.stream().filter((work) -> !work.runsAlone).limit(GROUP).sorted(byName).toList());
+		run(table, due.stream().filter((work) -> work.runsAlone).limit(1).toList());
 		// A lock that is used again at once gets new work.
 		this.waiting.values().removeIf(RowWork::isOver);
 		if (!due.isEmpty()) {
@@ -124,7 +124,7 @@ final class RowQueue {
 			}
 		}
 		write(table, changed);
-		add(table, added);
+		insert(table, added);
 	}
 
 	/** The release of a lock for which no one waits need not read its row again. */
@@ -133,7 +133,7 @@ final class RowQueue {
 		List<String> unknown = new ArrayList<>();
 		for (RowWork work : group) {
 			Row known = this.held.get(work.steps.get(0).id());
-			if (work.isRelease() && known != null && !known.isAwaited()) {
+			if (work.canUseKnownRow() && known != null && !known.isAwaited()) {
 				rows.put(work.key, known);
 			}
 			else {
@@ -175,7 +175,7 @@ final class RowQueue {
 	 * Adds rows. They may wait for one with the same id that is not committed, and in
 	 * MySQL for the gap beside a locked one. Then each of them comes alone.
 	 */
-	private void add(LockTable table, Map<RowWork, Change> added) throws SQLException {
+	private void insert(LockTable table, Map<RowWork, Change> added) throws SQLException {
 		try {
 			write(table, added);
 		}
@@ -183,7 +183,7 @@ final class RowQueue {
 			if (added.size() == 1 || !LockTable.hasWaited(ex)) {
 				throw ex;
 			}
-			added.keySet().forEach((work) -> work.hasWaited = true);
+			added.keySet().forEach((work) -> work.runsAlone = true);
 		}
 	}
 

@@ -33,8 +33,8 @@ final class RowWork {
 	/** By how many nanoseconds it comes before others that are due. */
 	final long headStart;
 
-	/** Whether its new row, or another one of its group, had to wait for others. */
-	boolean hasWaited;
+	/** Set when its new row, or another one of its group, had to wait for others. */
+	boolean runsAlone;
 
 	/** When to read the row, or to read it again. */
 	long dueAt = System.nanoTime();
@@ -54,15 +54,18 @@ final class RowWork {
 		return this.steps.isEmpty();
 	}
 
-	/** Whether it only releases a grant, so that the time and the notes do not matter. */
-	boolean isRelease() {
+	/**
+	 * Whether it only releases a grant, so that the time and the notes do not matter.
+	 * After a conflict, the known row is too old.
+	 */
+	boolean canUseKnownRow() {
 		return this.attempts == 0 && this.steps.size() == 1 && this.steps.get(0).kind == Kind.RELEASE;
 	}
 
 	/**
-	 * Applies the steps. A column that they do not change keeps what a later version has
-	 * added. A release is written even if it changes nothing: an earlier write that the
-	 * database executes late then does nothing.
+	 * Applies the steps. A column that they do not change keeps what a newer release of
+	 * dlock has added. A release is written even if it changes nothing: an earlier write
+	 * that the database executes late then does nothing.
 	 */
 	Change apply(Row row, long version) {
 		LockRules lock = new LockRules(this.key, row.columns());

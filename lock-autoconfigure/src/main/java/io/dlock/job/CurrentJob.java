@@ -103,7 +103,7 @@ public final class CurrentJob {
 
 	/** Whether a job runs. Others that it calls are part of its work. */
 	static boolean isSingletonJob() {
-		return current.get() != null && guarded().filter((call) -> call.method.isLocked()).isEmpty();
+		return current.get() != null && guarded().filter((call) -> call.method.isLockedMethod()).isEmpty();
 	}
 
 	/**

@@ -104,7 +104,7 @@ final class GuardedCall {
 		this.call = Call.of(this, scheduled);
 		String keys = leases.leases().stream().map(Lease::key).collect(Collectors.joining(", "));
 		this.observation = Observation
-			.createNotStarted(method.isLocked() ? "dlock.locked.call" : "dlock.job.run", observations)
+			.createNotStarted(method.isLockedMethod() ? "dlock.locked.call" : "dlock.job.run", observations)
 			.contextualName(method.name())
 			.lowCardinalityKeyValue("name", method.name())
 			.highCardinalityKeyValue("dlock.key", keys);
@@ -131,6 +131,7 @@ final class GuardedCall {
 			return result;
 		}
 		if (this.dueAgain != null) {
+			// The run will be repeated, and logEnd() has logged the failure.
 			return this.method.skippedResult();
 		}
 		throw failure;
@@ -186,6 +187,7 @@ final class GuardedCall {
 	private void cancel(CompletableFuture<?> work, CompletableFuture<?> result) {
 		RuntimeException loss = invalidity();
 		LossCause cause = lossCause(loss);
+		// A lease that is stopped or revoked keeps its lock until the work ends.
 		boolean isLockKept = cause == LossCause.STOPPED || cause == LossCause.REVOKED
 				|| (cause != LossCause.MAX_HOLD_EXCEEDED && this.leases.leases().stream().anyMatch(Lease::isValid));
 		// A subclass may only have an executor of its own, and inherit cancel().
@@ -328,7 +330,7 @@ final class GuardedCall {
 			if (this.scheduled != null) {
 				this.dueAgain = this.scheduled.end(state, detail);
 			}
-			if (!this.method.isLocked()) {
+			if (!this.method.isLockedMethod()) {
 				logEnd(state, detail, failure);
 			}
 			if (this.dueAgain != null || state == State.INTERRUPTED || state == State.STOPPED) {

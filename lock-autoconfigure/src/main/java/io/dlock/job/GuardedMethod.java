@@ -35,14 +35,14 @@ import org.springframework.util.ReflectionUtils;
  * @param id what the notes of all instances call the job
  * @param label returns what people call it, see {@link #name()}
  * @param retries how often a scheduled run is repeated if it has failed
- * @param isLocked whether it has {@link Locked}, so that a call without the lock is an
- * error, and not skipped
+ * @param isLockedMethod whether it has {@link Locked}, so that a call without the lock is
+ * an error, and not skipped
  * @param waitFor how long a call waits for a held lock, or null for no limit
  * @param lastRun what has started the last run in this instance, and its scheduled time
  */
 public record GuardedMethod(Supplier<Object> bean, Method method, String id, Supplier<String> label, int retries,
-		boolean isLocked, List<KeyTemplate> keys, @Nullable Duration waitFor, Duration minHold, LockOptions lockOptions,
-		AtomicReference<Map.@Nullable Entry<String, Instant>> lastRun) {
+		boolean isLockedMethod, List<KeyTemplate> keys, @Nullable Duration waitFor, Duration minHold,
+		LockOptions lockOptions, AtomicReference<Map.@Nullable Entry<String, Instant>> lastRun) {
 
 	/**
 	 * Whether a run is worth a line in the log: a user or a schedule, and no code that

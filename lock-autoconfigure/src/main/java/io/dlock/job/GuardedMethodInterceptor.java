@@ -36,7 +36,7 @@ record GuardedMethodInterceptor(GuardedMethods methods, Supplier<LockRegistry> r
 	public @Nullable Object invoke(MethodInvocation invocation) throws Throwable {
 		GuardedMethod method = this.methods.get(invocation);
 		List<String> keys = method.keys(invocation.getArguments());
-		if (method.isLocked()) {
+		if (method.isLockedMethod()) {
 			return call(method, acquire(method, keys), null, invocation);
 		}
 		// A job that another one calls follows no schedule. It only needs its lock.

@@ -75,7 +75,7 @@ public class GuardedMethodPostProcessor extends AbstractBeanFactoryAwareAdvising
 		return Stream.of(proxy.getAdvisors())
 			.filter((advisor) -> advisor.getAdvice() instanceof NamedBean)
 			.flatMap((advisor) -> this.jobs.find(((NamedBean) advisor.getAdvice()).getBeanName(), bean, called))
-			.filter((job) -> !job.isLocked())
+			.filter((job) -> !job.isLockedMethod())
 			.findFirst()
 			.orElseGet(() -> find(AopProxyUtils.getSingletonTarget(bean), called));
 	}

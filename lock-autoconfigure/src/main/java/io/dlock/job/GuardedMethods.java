@@ -107,7 +107,7 @@ final class GuardedMethods {
 		return this.jobs.values()
 			.stream()
 			.flatMap((found) -> found.values().stream())
-			.filter((job) -> !job.isLocked())
+			.filter((job) -> !job.isLockedMethod())
 			.collect(Collectors.toMap(GuardedMethod::id, Function.identity(), (one, other) -> one, TreeMap::new))
 			.values();
 	}
@@ -312,14 +312,15 @@ final class GuardedMethods {
 	}
 
 	/** The lock must be held until the work is done, so a result must be data. */
-	static void checkResult(ResolvableType type, boolean isLocked) {
+	static void checkResult(ResolvableType type, boolean isLockedMethod) {
 		boolean isFuture = type.toClass() == CompletableFuture.class || type.toClass() == CompletionStage.class;
 		Assert.state(!isUnfinished(isFuture ? type.getGeneric() : type),
 				() -> ("Its result, %s, does work after the lock is released. Return data or a CompletableFuture, or"
 						+ " acquire the lock in that work, with a LockRegistry")
 					.formatted(type));
 		boolean canBeSkipped = !type.toClass().isPrimitive() || type.toClass() == void.class;
-		Assert.state(isLocked || canBeSkipped, "A call that is skipped cannot return a primitive. Return an object");
+		Assert.state(isLockedMethod || canBeSkipped,
+				"A call that is skipped cannot return a primitive. Return an object");
 	}
 
 	/**

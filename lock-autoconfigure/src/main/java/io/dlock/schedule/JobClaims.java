@@ -38,8 +38,7 @@ import org.springframework.scheduling.annotation.Scheduled;
  */
 public final class JobClaims implements ScheduledRuns {
 
-	/** The longest pause before a held lock is tried again. */
-	private static final Duration PAUSE = Duration.ofSeconds(1);
+	private static final Duration LONGEST_SLACK = Duration.ofSeconds(1);
 
 	/** When a new time has come, the timers of the instances ring first. */
 	private static final Duration HEAD_START = Duration.ofSeconds(1);
@@ -127,7 +126,7 @@ public final class JobClaims implements ScheduledRuns {
 			if (isLate) {
 				this.late.add(job);
 				logger.debug("{} is late. Trying again until there is an answer", job, ex);
-				ring.task().ringAfter(job, pause(ring.task()));
+				ring.task().ringAfter(job, slack(ring.task()));
 			}
 			ring.answer(job).completeExceptionally(ex);
 			return Optional.empty();
@@ -149,20 +148,20 @@ public final class JobClaims implements ScheduledRuns {
 			logger.debug("{} has no next run. A user may have paused it", job);
 			return Optional.empty();
 		}
-		Duration pause = pause(task);
+		Duration slack = slack(task);
 		// Timers are slightly irregular. So a run may start early, by a second at most.
-		boolean isDue = state.history().isDue(next, now.plus(pause));
+		boolean isDue = state.history().isDue(next, now.plus(slack));
 		if (!isDue) {
 			logger.debug("{} is due at {}, after the end of its last run", job, next.at());
 			if (next.at().isAfter(now)) {
-				task.ringAt(job, next.at(), now);
+				task.ringIfSoon(job, next.at(), now);
 			}
 			return Optional.empty();
 		}
 		Holder holder = state.lock().holder();
 		if (holder != null) {
 			logger.debug("{} is due, but its lock is held by {}", job, holder);
-			task.ringAfter(job, Collections.min(List.of(pause, holder.remaining())));
+			task.ringAfter(job, Collections.min(List.of(slack, holder.remaining())));
 			return Optional.empty();
 		}
 		return acquire(state, key, ring, next, answered);
@@ -180,7 +179,7 @@ public final class JobClaims implements ScheduledRuns {
 			.tryAcquire();
 		if (lease.isEmpty()) {
 			logger.debug("{} was due, but another instance was faster", job);
-			ring.task().ringAfter(job, pause(ring.task()));
+			ring.task().ringAfter(job, slack(ring.task()));
 			return Optional.empty();
 		}
 		JobHistory claimed = new JobHistory(lease.get().fencingToken(), started.runs());
@@ -200,9 +199,12 @@ public final class JobClaims implements ScheduledRuns {
 		}
 	}
 
-	/** Returns the pause before a run is tried again that could not start. */
-	private static Duration pause(JobTask task) {
-		return Collections.min(List.of(PAUSE, task.schedule.interval().dividedBy(10)));
+	/**
+	 * Returns how early a run may start, and how soon it is tried again if it could not:
+	 * 100 ms for a job that runs each second, and 1 s for a nightly one.
+	 */
+	private static Duration slack(JobTask task) {
+		return Collections.min(List.of(LONGEST_SLACK, task.schedule.interval().dividedBy(10)));
 	}
 
 	/**
@@ -224,10 +226,10 @@ public final class JobClaims implements ScheduledRuns {
 		JobHistory history = state.history();
 		NextRun next = state.next(task);
 		// The first run of a fixed rate or delay is due whenever its timer says so.
-		boolean isPlanned = task.isPlanned() || (task.isJob && !history.runs().isEmpty());
-		boolean isMissed = isPlanned && history.isDue(next, state.now().minus(HEAD_START));
+		boolean hasDueTime = task.isPlanned() || (task.isJob && !history.runs().isEmpty());
+		boolean isMissed = hasDueTime && history.isDue(next, state.now().minus(HEAD_START));
 		if (isMissed || history.isRepetition(next)) {
-			task.ringAt(state.job(), next.at(), state.now());
+			task.ringIfSoon(state.job(), next.at(), state.now());
 		}
 	}
 

@@ -22,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * it rings again at 2:00. The first instance that asks from then on gets the lock, and
  * notes 2:00 with it. For all others, the next run is then a later one, whenever they
  * ask.
+ * <p>
+ * If that instance crashes, its lock expires, and {@link #asOf} counts the run as failed.
+ * Only a job with retries repeats it.
  *
  * @param writerToken the token under which the last run was noted, or 0 if there is none
  * @param runs the latest first, whatever the schedule was called before
@@ -39,7 +42,7 @@ record JobHistory(long writerToken, List<RunRecord> runs) {
 	static final Duration SMALL_CORRECTION = Duration.ofMinutes(5);
 
 	/** The pauses before a failed run is repeated. The last one is for all others. */
-	private static final List<Duration> PAUSES = List.of(Duration.ofSeconds(10), Duration.ofMinutes(1),
+	private static final List<Duration> RETRY_DELAYS = List.of(Duration.ofSeconds(10), Duration.ofMinutes(1),
 			Duration.ofMinutes(10));
 
 	/** Parses a note, which starts with the token of its writer. */
@@ -74,6 +77,7 @@ record JobHistory(long writerToken, List<RunRecord> runs) {
 			regular = afterPeriod(schedule, last, resumed, since, now);
 		}
 		NextRun again = again(schedule, retries, pause, now);
+		// A repetition is left out if the next regular run is due by then.
 		if (again != null && regular.at().isAfter(latest(again.at(), now))) {
 			return again;
 		}
@@ -95,23 +99,26 @@ record JobHistory(long writerToken, List<RunRecord> runs) {
 		return new NextRun(now, planned, 0);
 	}
 
-	/** The schedule ignores what a user has tried, unless that is done or given up. */
-	private static List<RunRecord> scheduled(List<RunRecord> runs) {
+	/**
+	 * Returns the runs that count for the schedule. One that a user has started (attempt
+	 * 0) counts only when it is done or given up.
+	 */
+	private static List<RunRecord> counted(List<RunRecord> runs) {
 		return runs.stream().filter((run) -> run.attempt() > 0 || run.state().isFinal()).toList();
 	}
 
 	/**
 	 * Returns the last run of the schedule. At 12:00, one from 16:00 shows that the clock
-	 * of the store was wrong. Then it does not count, and nothing has run in the last
+	 * of the store was wrong. Then it is ignored, and so are all runs of the last five
 	 * minutes.
 	 */
 	private @Nullable RunRecord last(Schedule schedule, Instant now) {
-		List<RunRecord> scheduled = scheduled(this.runs);
-		if (scheduled.isEmpty() || !isFromFuture(scheduled.get(0), schedule, now)) {
-			return scheduled.stream().findFirst().orElse(null);
+		List<RunRecord> counted = counted(this.runs);
+		if (counted.isEmpty() || !isFromFuture(counted.get(0), schedule, now)) {
+			return counted.stream().findFirst().orElse(null);
 		}
 		Instant latestEnd = now.minus(SMALL_CORRECTION);
-		return scheduled.stream().filter((run) -> end(run).isBefore(latestEnd)).findFirst().orElse(null);
+		return counted.stream().filter((run) -> end(run).isBefore(latestEnd)).findFirst().orElse(null);
 	}
 
 	private static boolean isFromFuture(RunRecord run, Schedule schedule, Instant now) {
@@ -181,16 +188,16 @@ record JobHistory(long writerToken, List<RunRecord> runs) {
 	 * rolling update may interrupt a run twice. More may be the fault of the job.
 	 */
 	static int nextAttempt(List<RunRecord> runs, int retries, JobPause pause) {
-		List<RunRecord> scheduled = scheduled(runs);
-		if (retries == 0 || scheduled.isEmpty() || pause.ends(scheduled.get(0))) {
+		List<RunRecord> counted = counted(runs);
+		if (retries == 0 || counted.isEmpty() || pause.ends(counted.get(0))) {
 			return 0;
 		}
-		RunRecord last = scheduled.get(0);
+		RunRecord last = counted.get(0);
 		boolean isInterrupted = last.state() == State.INTERRUPTED;
 		if (!isInterrupted && last.state() != State.FAILURE) {
 			return 0;
 		}
-		long interruptions = scheduled.stream().takeWhile((run) -> run.state() == State.INTERRUPTED).count();
+		long interruptions = counted.stream().takeWhile((run) -> run.state() == State.INTERRUPTED).count();
 		if (isInterrupted && interruptions <= 2) {
 			return last.attempt();
 		}
@@ -203,13 +210,13 @@ record JobHistory(long writerToken, List<RunRecord> runs) {
 		if (attempt == 0) {
 			return null;
 		}
-		RunRecord last = scheduled(this.runs).get(0);
+		RunRecord last = counted(this.runs).get(0);
 		Instant at = last.endedAt();
 		if (isFromFuture(last, schedule, now)) {
 			at = now;
 		}
 		else if (attempt > last.attempt()) {
-			Duration delay = PAUSES.get(Math.min(last.attempt(), PAUSES.size()) - 1);
+			Duration delay = RETRY_DELAYS.get(Math.min(last.attempt(), RETRY_DELAYS.size()) - 1);
 			Duration longest = schedule.period(last.scheduledTime()).dividedBy(10);
 			at = at.plus(Collections.min(List.of(delay, longest)));
 		}
@@ -235,7 +242,7 @@ record JobHistory(long writerToken, List<RunRecord> runs) {
 	 * @param known what this instance has read or noted last, or null
 	 */
 	JobHistory asOf(long holder, String instanceId, @Nullable JobHistory known) {
-		boolean isForgotten = known != null && known.isForgottenBy(this);
+		boolean isForgotten = known != null && known.knowsMoreThan(this);
 		JobHistory latest = this;
 		if (known != null && isForgotten) {
 			latest = new JobHistory(Math.max(known.writerToken, this.writerToken), known.runs);
@@ -267,11 +274,12 @@ record JobHistory(long writerToken, List<RunRecord> runs) {
 	}
 
 	/**
-	 * Whether the store has lost the last run, or its end, or has a note that cannot be
-	 * read. A later run may have a smaller token if the clock of the store was corrected,
-	 * but then the store knows this one.
+	 * Whether this history has a last run, or its end, that the note in the store does
+	 * not have. The store has lost it then, or the note cannot be read. A later run may
+	 * have a smaller token if the clock of the store was corrected, but then the store
+	 * knows this one.
 	 */
-	boolean isForgottenBy(JobHistory noted) {
+	boolean knowsMoreThan(JobHistory noted) {
 		if (this.runs.isEmpty() || noted.runs.isEmpty()) {
 			return !this.runs.isEmpty();
 		}
@@ -324,8 +332,9 @@ record JobHistory(long writerToken, List<RunRecord> runs) {
 	}
 
 	/**
-	 * Returns this with the last token of its writer. So nothing else that is noted about
-	 * the same run replaces it, whoever comes last.
+	 * Returns this with the last of the 64 tokens that its run has. If the run began with
+	 * token 100, that is 163. Later notes of the same run have 100, and do not replace
+	 * it. The next run has at least 164, and does.
 	 */
 	JobHistory asLastWord() {
 		return new JobHistory(this.writerToken + LockStore.TOKENS - 1, this.runs);

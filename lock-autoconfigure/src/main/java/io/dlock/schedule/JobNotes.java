@@ -78,7 +78,7 @@ final class JobNotes {
 		JobHistory history = Objects.requireNonNull(this.histories.compute(job.id(),
 				(id, known) -> noted.asOf(JobSnapshot.holderToken(lock), locks().instanceId(), known)));
 		// Others would take an active run for a crashed one.
-		if (history.knowsEnd() && history.isForgottenBy(noted)) {
+		if (history.knowsEnd() && history.knowsMoreThan(noted)) {
 			write(job, note(job, history));
 		}
 		return history;

@@ -115,18 +115,18 @@ final class JobTask implements SchedulingAwareRunnable {
 	}
 
 	/**
-	 * Rings when a run is due, if nothing else does. At 1:57 by the clock of the store,
-	 * the timer of an instance that is three minutes ahead has already rung for 2:00. And
-	 * the timer of code with a period does not know when another instance has run the
-	 * job.
+	 * Rings when a run is due, if nothing else does. Later runs are left to the timer and
+	 * the watch. At 1:57 by the clock of the store, the timer of an instance that is
+	 * three minutes ahead has already rung for 2:00. And the timer of code with a period
+	 * does not know when another instance has run the job.
 	 */
-	void ringAt(GuardedMethod job, Instant due, Instant now) {
+	void ringIfSoon(GuardedMethod job, Instant due, Instant now) {
 		PlannedTimes times = this.schedule.times();
-		Instant latest = (times != null) ? Collections.max(List.of(now, times.clock.instant())) : now;
-		Duration half = this.schedule.period(latest).dividedBy(2);
+		Instant laterClock = (times != null) ? Collections.max(List.of(now, times.clock.instant())) : now;
+		Duration half = this.schedule.period(laterClock).dividedBy(2);
 		Duration longest = Collections.min(List.of(half, Duration.ofMillis(2 * JobOverview.WATCH_INTERVAL)));
 		boolean isCodeWithPeriod = times == null && !this.isJob;
-		boolean isSoon = Duration.between(latest, due).compareTo(longest) <= 0;
+		boolean isSoon = Duration.between(laterClock, due).compareTo(longest) <= 0;
 		if (isCodeWithPeriod || isSoon) {
 			ringAfter(job, Duration.between(now, due));
 		}

@@ -110,7 +110,8 @@ public final class TransactionLeases implements Transactions, TransactionExecuti
 	}
 
 	/**
-	 * Returns the transaction of this thread. Without synchronization, it keeps nothing.
+	 * Returns the transaction of this thread, and registers it the first time. Without
+	 * synchronization, it keeps nothing.
 	 */
 	private KeptLeases current() {
 		if (!TransactionSynchronizationManager.isSynchronizationActive()) {
@@ -132,7 +133,7 @@ public final class TransactionLeases implements Transactions, TransactionExecuti
 	// Checking leases
 
 	@Override
-	public void check(Supplier<? extends Collection<HeldLease>> entered) {
+	public void setEnteredLeases(Supplier<? extends Collection<HeldLease>> entered) {
 		this.entered = entered;
 	}
 

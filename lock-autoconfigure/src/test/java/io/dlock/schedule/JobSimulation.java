@@ -350,7 +350,7 @@ final class JobSimulation {
 				return;
 			}
 			Store store = JobSimulation.this.store;
-			if (this.known != null && this.known.knowsEnd() && this.known.isForgottenBy(store.note)) {
+			if (this.known != null && this.known.knowsEnd() && this.known.knowsMoreThan(store.note)) {
 				store.writeIfLater(this.known.writerToken(), this.known);
 			}
 			JobHistory history = store.note.asOf(store.holder, this.id, this.known);
