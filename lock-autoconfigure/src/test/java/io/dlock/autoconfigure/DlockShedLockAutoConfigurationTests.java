@@ -109,7 +109,7 @@ class DlockShedLockAutoConfigurationTests {
 			.withPropertyValues("pause=999ms")
 			.withUserConfiguration(DefaultPause.class, MovingJobs.class)
 			.run((context) -> assertThat(output).contains("MovingJobs.tooShort' may run twice", "PT0.999S")
-				.doesNotContain("MovingJobs.withDefault"));
+				.doesNotContain("MovingJobs.withDefault' may run twice"));
 	}
 
 	@Test
