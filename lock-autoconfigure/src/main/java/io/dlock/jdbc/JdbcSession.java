@@ -245,6 +245,9 @@ final class JdbcSession {
 	private LockTable connect() throws SQLException {
 		Connection opened = this.settings.dataSource().getConnection();
 		try {
+			// The URL, or a statement with which each connection begins, may switch it
+			// off.
+			opened.setAutoCommit(true);
 			LockTable found = new LockTable(opened, this.settings.table(), this.instanceId);
 			opened.setNetworkTimeout(Runnable::run, (int) this.settings.timeout().toMillis());
 			return found;

@@ -207,6 +207,21 @@ class DatabaseConnectionTests {
 			});
 	}
 
+	/** Otherwise a lock would end with its connection, and keep its row locked. */
+	@ParameterizedTest
+	@ValueSource(strings = { "url=jdbc:h2:mem:manual;AUTOCOMMIT=OFF", "hikari.auto-commit=false",
+			"hikari.connection-init-sql=SET AUTOCOMMIT OFF" })
+	void aLockIsCommittedAlthoughTheApplicationCommitsByHand(String setting) {
+		new ApplicationContextRunner()
+			.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class, DataSourceAutoConfiguration.class))
+			.withPropertyValues("dlock.store=jdbc", "spring.datasource." + setting)
+			.run((context) -> {
+				assertThat(context.getBean(LockRegistry.class).get("stock").tryLock()).isTrue();
+				assertThat(new JdbcTemplate(context.getBean(DataSource.class))
+					.queryForList("SELECT name FROM dlock_locks", String.class)).containsExactly("stock");
+			});
+	}
+
 	@Test
 	void aFailureSaysHowDlockHasConnected() {
 		HikariDataSource pool = new HikariDataSource();
