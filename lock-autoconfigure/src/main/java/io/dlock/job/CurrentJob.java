@@ -82,7 +82,7 @@ public final class CurrentJob {
 	/** Runs code, and jobs that it calls, as one job for {@code TestLocks.runJob}. */
 	public static <T, E extends Exception> T test(Lease lease, Instant scheduledTime, int attempt, LockedWork<T, E> job)
 			throws E {
-		return run(new Call(null, new LeaseGroup(List.of(lease)), scheduledTime, attempt), () -> lease.call(job));
+		return run(new Call(null, new LeaseGroup(List.of(lease)), scheduledTime, attempt, true), () -> lease.call(job));
 	}
 
 	static <T, E extends Exception> T run(Call call, LockedWork<T, E> work) throws E {
@@ -101,30 +101,36 @@ public final class CurrentJob {
 		return Optional.ofNullable(current.get()).map(Call::guarded);
 	}
 
-	/** Whether a job runs. Others that it calls are part of its work. */
+	/**
+	 * Whether a job runs. Others that it calls are part of its work, also through a
+	 * {@link Locked} method.
+	 */
 	static boolean isSingletonJob() {
-		return current.get() != null && guarded().filter((call) -> call.method.isLockedMethod()).isEmpty();
+		Call call = current.get();
+		return call != null && call.isInJob;
 	}
 
 	/**
 	 * What a job knows about its call.
 	 *
 	 * @param guarded the call of the method, or null if a test has called any code
+	 * @param isInJob whether this is a job, or a job is among its callers
 	 */
-	record Call(@Nullable GuardedCall guarded, LeaseGroup leases, Instant scheduledTime, int attempt) {
+	record Call(@Nullable GuardedCall guarded, LeaseGroup leases, Instant scheduledTime, int attempt, boolean isInJob) {
 
 		static Call of(GuardedCall guarded, @Nullable ScheduledRun scheduled) {
 			if (scheduled != null) {
 				RunRecord run = scheduled.run();
 				// The record has attempt 0 if a user has started the job by hand.
-				return new Call(guarded, guarded.leases, run.scheduledTime(), Math.max(1, run.attempt()));
+				return new Call(guarded, guarded.leases, run.scheduledTime(), Math.max(1, run.attempt()), true);
 			}
 			Call outer = current.get();
 			// A test may have chosen the time.
 			if (outer != null && outer.guarded == null) {
-				return new Call(guarded, guarded.leases, outer.scheduledTime, outer.attempt);
+				return new Call(guarded, guarded.leases, outer.scheduledTime, outer.attempt, true);
 			}
-			return new Call(guarded, guarded.leases, Instant.now(), 1);
+			boolean isInJob = !guarded.method.isLockedMethod() || isSingletonJob();
+			return new Call(guarded, guarded.leases, Instant.now(), 1, isInJob);
 		}
 
 	}

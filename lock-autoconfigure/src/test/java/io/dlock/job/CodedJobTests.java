@@ -12,6 +12,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 
+import io.dlock.annotation.Locked;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.schedule.JobOverview;
 import io.dlock.schedule.JobStatus;
@@ -92,9 +93,10 @@ class CodedJobTests extends SeveralInstances {
 	}
 
 	/** It is repeated with the job, though its time has passed. */
-	@Test
-	void aJobThatAnotherOneCallsIsPartOfItsWork() {
-		startTwo(NestedTask.class);
+	@ParameterizedTest
+	@ValueSource(classes = { NestedTask.class, NestedThroughLockTask.class })
+	void aJobThatAnotherOneCallsIsPartOfItsWork(Class<?> caller) {
+		startTwo(caller);
 		awaitRuns("job", 3);
 		closeNodes();
 		assertThat(this.runs.times("job")).containsOnlyKeys("null");
@@ -210,6 +212,17 @@ class CodedJobTests extends SeveralInstances {
 		@SingletonJob("outer")
 		void outer() {
 			this.runs.add("outer");
+			this.self.job();
+		}
+
+		@SingletonJob(key = "outer", name = "through-lock")
+		void outerThroughLock() {
+			this.runs.add("outer");
+			this.self.between();
+		}
+
+		@Locked("between")
+		void between() {
 			this.self.job();
 		}
 
@@ -348,6 +361,15 @@ class CodedJobTests extends SeveralInstances {
 		@Override
 		void call() {
 			this.jobs.outer();
+		}
+
+	}
+
+	static class NestedThroughLockTask extends Caller {
+
+		@Override
+		void call() {
+			this.jobs.outerThroughLock();
 		}
 
 	}
