@@ -5,6 +5,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Collections;
 import java.util.List;
+import java.util.Comparator;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -108,12 +109,14 @@ final class JobNotes {
 
 	/**
 	 * Logs the crashes that no instance has logged. Those that crashed could not do so.
+	 * The oldest comes first, because all that is before the last line counts as logged.
 	 */
 	void logCrashes(JobSnapshot state) {
 		state.history()
 			.runs()
 			.stream()
 			.filter((run) -> run.state() == State.FAILURE && run.duration() == null)
+			.sorted(Comparator.comparing(RunRecord::startedAt))
 			.filter((run) -> isFirstToSee(state.job(), run.startedAt()))
 			.forEach((run) -> logger.warn("{} for {} has failed on {}. {}", state.job(), run.scheduledTime(),
 					run.instanceId(), run.detail()));

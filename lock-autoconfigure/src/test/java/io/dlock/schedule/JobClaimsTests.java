@@ -376,6 +376,14 @@ class JobClaimsTests {
 		assertThat(output).containsOnlyOnce("Job 'job' for 1970-01-01T00:00:00Z has failed on web-1. ");
 	}
 
+	@Test
+	void eachOfSeveralCrashesIsLogged(CapturedOutput output) {
+		this.two.registry.note("job", new Note(NOTE, 7, "0 9 - RUNNING 2 0 web-2 \n0 5 - FAILURE 1 0 web-1 ", HOUR))
+			.join();
+		this.one.watch();
+		assertThat(output).containsOnlyOnce("has failed on web-1. ").containsOnlyOnce("has failed on web-2. ");
+	}
+
 	/** A fixed rate may count from the start of each instance. */
 	@Test
 	void oneInstanceLogsThatAJobIsOverdueAlthoughTheirAnswersDiffer() {
