@@ -186,13 +186,14 @@ public final class TransactionLeases implements Transactions, TransactionExecuti
 	@Override
 	public void beforeCommit(TransactionExecution transaction) {
 		if (transaction.isNewTransaction() && !needed().isEmpty()) {
-			refuseAfterLoss(() -> check(transaction, current().failure));
+			refuseAfterLoss(() -> check(transaction));
 		}
 	}
 
-	private void check(TransactionExecution transaction, @Nullable RuntimeException failure) {
-		if (failure != null) {
-			throw failure;
+	private void check(TransactionExecution transaction) {
+		KeptLeases kept = find(transaction);
+		if (kept != null && kept.failure != null) {
+			throw kept.failure;
 		}
 		if (transaction instanceof TransactionStatus status && !status.isReadOnly() && !status.isRollbackOnly()) {
 			status.flush(); // what JPA would write in the commit, after the check
@@ -238,12 +239,16 @@ public final class TransactionLeases implements Transactions, TransactionExecuti
 	/** Spring logs the exception that this one replaces. */
 	@Override
 	public void afterRollback(TransactionExecution transaction, @Nullable Throwable failure) {
-		List<KeptLeases> mine = this.transactions.get();
-		KeptLeases ended = mine.stream().filter((each) -> each.transaction == transaction).findFirst().orElse(null);
-		mine.remove(ended);
+		KeptLeases ended = find(transaction);
+		this.transactions.get().remove(ended);
 		if (ended != null && ended.loss != null && failure == null) {
 			throw refused(ended.loss);
 		}
+	}
+
+	/** Finds a transaction that has begun, also one without synchronization. */
+	private @Nullable KeptLeases find(TransactionExecution begun) {
+		return this.transactions.get().stream().filter((each) -> each.transaction == begun).findFirst().orElse(null);
 	}
 
 	private TransactionRefusedException refused(LeaseLostException loss) {

@@ -61,6 +61,7 @@ import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseType;
 import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -351,6 +352,24 @@ class FenceTableTests {
 			assertThatExceptionOfType(DataAccessException.class).isThrownBy(() -> transaction
 				.executeWithoutResult((status) -> locks.get("work").acquireAsync().join().close()));
 			Awaitility.await("lock work is free").until(() -> locks.holder("work").isEmpty());
+		}
+	}
+
+	/** It has not read the version, so it cannot know of other holders. */
+	@ParameterizedTest
+	@ValueSource(ints = { AbstractPlatformTransactionManager.SYNCHRONIZATION_ALWAYS,
+			AbstractPlatformTransactionManager.SYNCHRONIZATION_NEVER })
+	void aTransactionThatCouldNotReadTheFenceDoesNotCommit(int synchronization) {
+		DataSource pool = database("unreadable" + synchronization);
+		JdbcTemplate database = new JdbcTemplate(pool);
+		try (ConfigurableApplicationContext context = start(pool)) {
+			DataSourceTransactionManager transactions = context.getBean(DataSourceTransactionManager.class);
+			transactions.setTransactionSynchronization(synchronization);
+			database.execute("DROP TABLE dlock_fence");
+			assertThatExceptionOfType(DataAccessException.class).isThrownBy(() -> context.getBean(LockRegistry.class)
+				.get("work")
+				.run(() -> new TransactionTemplate(transactions)
+					.executeWithoutResult((status) -> database.execute(CREATE))));
 		}
 	}
 
