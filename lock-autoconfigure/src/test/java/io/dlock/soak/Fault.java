@@ -11,6 +11,12 @@ enum Fault {
 
 	NODE_STOPPED_BRIEFLY(0.1, 0.8), NODE_STOPPED_FOR_LONG(1.2, 3), NODE_KILLED(0, 0),
 
+	/** Its bytes arrive late. */
+	NODE_CUT_OFF(0.1, 3),
+
+	/** Its bytes are lost, and then its connections closed. */
+	NODE_DISCONNECTED(0.1, 3),
+
 	REDIS_EXECUTES_LATE(0.1, 1.5), REDIS_STOPPED(0.1, 2), REDIS_RESTARTED(0, 1.5), MASTER_KILLED(0, 0),
 
 	CONNECTIONS_CUT(0, 0), SUBSCRIPTIONS_CUT(0, 0),

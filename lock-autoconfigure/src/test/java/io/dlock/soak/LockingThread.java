@@ -57,9 +57,16 @@ final class LockingThread implements Runnable {
 	}
 
 	/** Starts the workers of this process. */
-	static boolean startAll(TestApplication node, long seed) {
+	static boolean startAll(TestApplication node, long seed, boolean pays) {
 		for (int i = 0; i < THREADS; i++) {
 			threads.add(new Thread(new LockingThread(node, new Random(seed + i)), "worker-" + i));
+		}
+		if (pays) {
+			threads.add(new Thread(() -> {
+				while (!ending) {
+					Payments.payOnce(node);
+				}
+			}, "payer"));
 		}
 		threads.forEach(Thread::start);
 		return true;

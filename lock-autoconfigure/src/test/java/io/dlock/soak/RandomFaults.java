@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -23,6 +24,7 @@ import io.dlock.history.HistoryEntry;
 import io.dlock.history.RecordedLease;
 import io.dlock.history.Violation;
 import io.dlock.testing.RedisServer;
+import io.dlock.testing.TcpProxy;
 import io.dlock.testing.TestApplicationProcess;
 import io.dlock.testing.TestApplications;
 import org.awaitility.Awaitility;
@@ -58,6 +60,12 @@ final class RandomFaults {
 
 	private final List<TestApplicationProcess> nodes = new ArrayList<>();
 
+	/** The network of each node, if it has one of its own. */
+	private final Map<TestApplicationProcess, TcpProxy> networks = new HashMap<>();
+
+	/** The port of the store if nodes pay and can be cut off from it, or else 0. */
+	private int storePort;
+
 	private int started;
 
 	/**
@@ -74,6 +82,15 @@ final class RandomFaults {
 		this.properties = properties;
 		this.seed = seed;
 		this.random = new Random(seed);
+	}
+
+	/**
+	 * Lets each node make {@link Payments}, and reach the store at this port through a
+	 * network of its own.
+	 */
+	RandomFaults withPaymentsAndNetworks(int port) {
+		this.storePort = port;
+		return this;
 	}
 
 	/** Injects each fault once, then random ones. Returns the violations. */
@@ -114,10 +131,23 @@ final class RandomFaults {
 	}
 
 	private void startNode() {
-		TestApplicationProcess node = this.applications.process("node-" + ++this.started, List.of(), this.properties);
+		String name = "node-" + ++this.started;
+		boolean pays = this.storePort != 0;
+		TestApplicationProcess node = pays ? payingNode(name)
+				: this.applications.process(name, List.of(), this.properties);
 		long workerSeed = 31 * (31 * this.seed + this.started);
-		CompletableFuture<?> unused = node.start((started) -> LockingThread.startAll(started, workerSeed));
+		CompletableFuture<?> unused = node.start((started) -> LockingThread.startAll(started, workerSeed, pays));
 		this.nodes.add(node);
+	}
+
+	private TestApplicationProcess payingNode(String name) {
+		TcpProxy network = this.applications.closing(TcpProxy.to(this.storePort));
+		List<String> settings = this.properties.stream()
+			.map((setting) -> setting.replaceFirst("\\b" + this.storePort + "\\b", Integer.toString(network.port())))
+			.toList();
+		TestApplicationProcess node = this.applications.process(name, List.of(), settings, Payments.class);
+		this.networks.put(node, network);
+		return node;
 	}
 
 	/**
@@ -138,6 +168,17 @@ final class RandomFaults {
 				TestApplicationProcess node = this.nodes.remove(this.random.nextInt(NODES));
 				node.kill();
 				startNode();
+				return node.name();
+			}
+			case NODE_CUT_OFF, NODE_DISCONNECTED -> {
+				TestApplicationProcess node = this.nodes.get(this.random.nextInt(NODES));
+				TcpProxy network = this.networks.get(node);
+				network.freeze();
+				TestApplications.pass(duration);
+				if (fault == Fault.NODE_DISCONNECTED) {
+					network.cut();
+				}
+				network.pass();
 				return node.name();
 			}
 			case REDIS_EXECUTES_LATE -> {

@@ -1,6 +1,7 @@
 package io.dlock.soak;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
@@ -41,11 +42,16 @@ class SoakTests {
 	void noFaultBreaksALockIfRedisKeepsItsData() throws Exception {
 		this.applications.limit(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
 		RedisServer redis = this.applications.redis("--appendonly", "yes", "--appendfsync", "always");
-		assertThat(soak(redis).run(DURATION,
-				List.of(Fault.NODE_STOPPED_BRIEFLY, Fault.NODE_STOPPED_FOR_LONG, Fault.NODE_KILLED,
-						Fault.REDIS_EXECUTES_LATE, Fault.REDIS_STOPPED, Fault.CONNECTIONS_CUT, Fault.SUBSCRIPTIONS_CUT,
-						Fault.SCRIPTS_FORGOTTEN, Fault.REDIS_RESTARTED)))
+		DatabaseServer database = this.applications.closing(DatabaseServer.start());
+		Payments.openAccount(database);
+		List<String> fenced = new ArrayList<>(database.properties(false));
+		fenced.add("dlock.fence.table=dlock_fence");
+		assertThat(soak(redis, fenced.toArray(String[]::new)).withPaymentsAndNetworks(redis.port())
+			.run(DURATION, List.of(Fault.NODE_STOPPED_BRIEFLY, Fault.NODE_STOPPED_FOR_LONG, Fault.NODE_KILLED,
+					Fault.NODE_CUT_OFF, Fault.NODE_DISCONNECTED, Fault.REDIS_EXECUTES_LATE, Fault.REDIS_STOPPED,
+					Fault.CONNECTIONS_CUT, Fault.SUBSCRIPTIONS_CUT, Fault.SCRIPTS_FORGOTTEN, Fault.REDIS_RESTARTED)))
 			.isEmpty();
+		Payments.assertNoneIsLost(database);
 	}
 
 	/** No node stops here, so the time until a loss is noticed can be measured. */
@@ -93,9 +99,12 @@ class SoakTests {
 	void noFaultOfADatabaseBreaksALock() throws Exception {
 		this.applications.limit(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
 		DatabaseServer database = this.applications.closing(DatabaseServer.start());
-		assertThat(soak(database, database::restart).run(DURATION, List.of(Fault.NODE_STOPPED_BRIEFLY,
-				Fault.NODE_STOPPED_FOR_LONG, Fault.NODE_KILLED, Fault.DATABASE_RESTARTED)))
+		Payments.openAccount(database);
+		assertThat(soak(database, database::restart).withPaymentsAndNetworks(database.port())
+			.run(DURATION, List.of(Fault.NODE_STOPPED_BRIEFLY, Fault.NODE_STOPPED_FOR_LONG, Fault.NODE_KILLED,
+					Fault.NODE_CUT_OFF, Fault.NODE_DISCONNECTED, Fault.DATABASE_RESTARTED)))
 			.isEmpty();
+		Payments.assertNoneIsLost(database);
 	}
 
 	/** As an asynchronous replica does when it takes over. */

@@ -238,6 +238,10 @@ public final class DatabaseServer implements AutoCloseable {
 		return this.process.output();
 	}
 
+	public int port() {
+		return this.port;
+	}
+
 	public String url() {
 		String address = "://127.0.0.1:" + this.port + "/";
 		return "jdbc:" + switch (this.kind) {

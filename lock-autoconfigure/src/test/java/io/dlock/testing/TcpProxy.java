@@ -20,7 +20,8 @@ public final class TcpProxy implements AutoCloseable {
 
 	private final ServerSocket listening;
 
-	private volatile RedisServer server;
+	/** The port of the server. */
+	private volatile int server;
 
 	private volatile Direction commands = new Direction();
 
@@ -32,15 +33,22 @@ public final class TcpProxy implements AutoCloseable {
 
 	/** Creates a proxy that accepts the connections to this socket. */
 	public TcpProxy(RedisServer server, ServerSocket listening) {
-		server.port(); // skips the test if Redis is missing
+		this(server.port(), listening);
+	}
+
+	private TcpProxy(int server, ServerSocket listening) {
 		this.server = server;
 		this.listening = listening;
 		start("accept", this::accept);
 	}
 
 	public static TcpProxy to(RedisServer server) {
+		return to(server.port());
+	}
+
+	public static TcpProxy to(int port) {
 		try {
-			return new TcpProxy(server, new ServerSocket(0, 50, InetAddress.getLoopbackAddress()));
+			return new TcpProxy(port, new ServerSocket(0, 50, InetAddress.getLoopbackAddress()));
 		}
 		catch (IOException ex) {
 			throw new UncheckedIOException(ex);
@@ -49,7 +57,7 @@ public final class TcpProxy implements AutoCloseable {
 
 	/** Sends new connections to another server. Existing ones stay. */
 	public void leadTo(RedisServer server) {
-		this.server = server;
+		this.server = server.port();
 	}
 
 	public int port() {
@@ -126,7 +134,7 @@ public final class TcpProxy implements AutoCloseable {
 
 	private void connect(Socket client) {
 		try {
-			Socket server = new Socket(InetAddress.getLoopbackAddress(), this.server.port());
+			Socket server = new Socket(InetAddress.getLoopbackAddress(), this.server);
 			client.setTcpNoDelay(true);
 			server.setTcpNoDelay(true);
 			this.sockets.add(client);
