@@ -18,6 +18,9 @@ final class Request {
 	/** The shortest pause of the next waiter if the store notifies no one: 5 ms. */
 	private static final long SHORTEST_PAUSE = 5_000_000;
 
+	/** The same in a queue that moves slowly: 25 ms. */
+	private static final long SLOW_PAUSE = 25_000_000;
+
 	/** The longest pause of any waiter if the store notifies no one: 1 s. */
 	private static final long LONGEST_PAUSE = 1_000_000_000;
 
@@ -46,6 +49,9 @@ final class Request {
 	/** When its place has changed: since then, the same holder has the lock. */
 	private long placeSince;
 
+	/** The shortest pause of the next waiter, by how fast the queue has moved last. */
+	private long step = SHORTEST_PAUSE;
+
 	Timer.Task nextAsk = () -> {
 	};
 
@@ -65,17 +71,24 @@ final class Request {
 	/**
 	 * Notes its place in the queue, and returns how long to wait before asking again. If
 	 * the store notifies no one, the next waiter asks after a tenth of the time for which
-	 * the holder has had the lock. The second one takes twice as long, and so on. They
-	 * ask at most every 5, 15, 25 … ms, because 30 of them would keep a database busy.
+	 * the holder has had the lock. The second one takes twice as long, and so on.
+	 * <p>
+	 * They ask at most every 5, 15, 25 … ms. If the last holders took 60 ms each, a
+	 * quarter of that counts instead: 15, 45, 75 … ms. So each one asks again about
+	 * halfway to its turn. Otherwise 30 of them keep the database and each other busy.
 	 */
 	long pauseAt(AcquireAnswer.Queued queued, long now) {
+		if (this.place != null && queued.position() < this.place.position()) {
+			long perHolder = (now - this.placeSince) / (this.place.position() - queued.position());
+			this.step = Math.min(Math.max(perHolder / 4, SHORTEST_PAUSE), SLOW_PAUSE);
+		}
 		if (this.place == null || this.place.position() != queued.position()) {
 			this.placeSince = now;
 		}
 		this.place = queued;
 		long pause = this.terms.renewNanos();
 		if (!queued.notified()) {
-			long turn = Math.max((2 * queued.position() - 1) * SHORTEST_PAUSE,
+			long turn = Math.max((2 * queued.position() - 1) * this.step,
 					queued.position() * (now - this.placeSince) / 10);
 			pause = Math.min(pause, Math.min(turn, LONGEST_PAUSE));
 		}

@@ -3,6 +3,8 @@ package io.dlock.jdbc;
 import java.time.Instant;
 import java.util.List;
 
+import io.dlock.store.GrantId;
+
 import io.dlock.store.LockRules;
 
 /**
@@ -20,8 +22,8 @@ record Row(String id, String name, Instant now, long version, List<String> colum
 		return this.columns.get(COLUMNS.indexOf(column));
 	}
 
-	String holder() {
-		return column("holder");
+	boolean isHeldBy(GrantId id) {
+		return column("holder").equals(id.toString());
 	}
 
 	boolean isAwaited() {
@@ -51,7 +53,8 @@ record Row(String id, String name, Instant now, long version, List<String> colum
 
 		/** Whether the key is free then, and a crash that undoes it loses no note. */
 		boolean leavesKeyFree() {
-			return this.after.holder().isEmpty() && this.after.column("notes").equals(this.before.column("notes"));
+			return this.after.column("holder").isEmpty()
+					&& this.after.column("notes").equals(this.before.column("notes"));
 		}
 
 	}

@@ -146,13 +146,15 @@ final class RowQueue {
 
 	private void write(LockTable table, Map<RowWork, Change> changes) throws SQLException {
 		List<Change> needed = changes.values().stream().filter(Change::isNeeded).toList();
-		// If others were faster, the rows as they are now.
+		int written = table.write(needed);
+		// If other instances were faster with some rows, only a read says with which.
 		Map<String, Row> current = new HashMap<>();
-		if (table.write(needed) < needed.size()) {
+		if (written > 0 && written < needed.size()) {
 			current.putAll(table.read(changes.keySet().stream().map((work) -> work.key).toList()));
 		}
 		changes.forEach((work, change) -> {
-			if (!change.isNeeded() || change.isIn(current.getOrDefault(work.key, change.after()))) {
+			boolean isWritten = written > 0 && change.isIn(current.getOrDefault(work.key, change.after()));
+			if (isWritten || !change.isNeeded()) {
 				work.steps.forEach((step) -> remember(step.id(), change.after()));
 				work.succeed();
 			}
@@ -163,7 +165,7 @@ final class RowQueue {
 	}
 
 	private void remember(GrantId id, Row row) {
-		if (row.holder().equals(id.toString())) {
+		if (row.isHeldBy(id)) {
 			this.held.put(id, row);
 		}
 		else {

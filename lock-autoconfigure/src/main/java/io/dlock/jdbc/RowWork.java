@@ -30,6 +30,9 @@ final class RowWork {
 
 	private int attempts;
 
+	/** Whether the row names one of its grants, also one that was just handed over. */
+	private boolean isHolder;
+
 	/** By how many nanoseconds it comes before others that are due. */
 	final long headStart;
 
@@ -68,6 +71,7 @@ final class RowWork {
 	 * that the database executes late then does nothing.
 	 */
 	Change apply(Row row, long version) {
+		this.isHolder = this.steps.stream().anyMatch((step) -> row.isHeldBy(step.id));
 		LockRules lock = new LockRules(this.key, row.columns());
 		List<String> before = lock.texts();
 		this.answers.clear();
@@ -87,7 +91,7 @@ final class RowWork {
 	/**
 	 * Another instance has changed the row between our read and our write. The holder
 	 * tries again at once, because all others wait for its release. They let each other
-	 * go first, for a random time of up to 1, 2, 4 … 64 ms.
+	 * go first, for a random time: if an attempt takes 3 ms, up to 6, 12, 24 … 250 ms.
 	 */
 	void repeat(@Nullable String reason) {
 		long now = System.nanoTime();
@@ -95,9 +99,8 @@ final class RowWork {
 			this.firstConflictAt = now;
 		}
 		this.attempts++;
-		boolean isHolder = this.headStart > 0;
-		if (!isHolder) {
-			long longest = 500_000L << Math.min(this.attempts, 7);
+		if (!this.isHolder) {
+			long longest = Math.min((now - this.dueAt) << Math.min(this.attempts, 7), PATIENCE / 2) + 1;
 			this.dueAt = now + ThreadLocalRandom.current().nextLong(longest);
 		}
 		if (now - this.firstConflictAt > PATIENCE) {

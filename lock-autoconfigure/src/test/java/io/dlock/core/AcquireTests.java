@@ -75,8 +75,20 @@ class AcquireTests {
 			pauseAt(20);
 		}
 		assertThat(pauseAt(20)).isEqualTo(Duration.ofSeconds(1));
-		assertThat(pauseAt(10)).isEqualTo(Duration.ofMillis(95));
-		assertThat(pauseAt(1)).isEqualTo(Duration.ofMillis(5));
+		assertThat(pauseAt(10)).isEqualTo(Duration.ofMillis(475));
+		assertThat(pauseAt(2)).isLessThanOrEqualTo(Duration.ofMillis(45));
+		assertThat(pauseAt(1)).isLessThanOrEqualTo(Duration.ofMillis(12));
+	}
+
+	/** Otherwise 30 waiters ask 500 times a second, however long the holders take. */
+	@Test
+	void aWaiterAsksAboutHalfwayToItsTurn() {
+		this.bench.wants("a");
+		assertThat(pauseAt(20)).isEqualTo(Duration.ofMillis(195));
+		// Three holders in 195 ms, so 16 more take a second.
+		assertThat(pauseAt(17)).isBetween(Duration.ofMillis(500), Duration.ofMillis(550));
+		// The next ones were faster.
+		assertThat(pauseAt(1)).isLessThan(Duration.ofMillis(10));
 	}
 
 	/** The lock may be free since the last question, or already its own. */

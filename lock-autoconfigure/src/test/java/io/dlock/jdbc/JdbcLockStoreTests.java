@@ -4,6 +4,7 @@ import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -326,6 +327,21 @@ class JdbcLockStoreTests {
 		rows.add(new RowWork.Step<>(RowWork.Kind.ACQUIRE, new GrantId("orders", "app:one", 1), (lock, now) -> true,
 				new CompletableFuture<>()));
 		assertThat(rows.run(mock(LockTable.class))).isPositive();
+	}
+
+	/** All others wait for it, so it must not let them go first. */
+	@Test
+	void aWaiterToWhichTheLockWasHandedOverTriesAgainAtOnce() {
+		Row row = new Row("id", "orders", Instant.EPOCH, 1, List.of("app:one:1", "", "", "", "", ""));
+		for (String instance : List.of("app:one", "app:two")) {
+			RowWork work = new RowWork("orders", 0);
+			work.steps.add(new RowWork.Step<>(RowWork.Kind.ACQUIRE, new GrantId("orders", instance, 1),
+					(lock, now) -> true, new CompletableFuture<>()));
+			work.apply(row, 2);
+			long dueAt = work.dueAt;
+			work.repeat("another instance was faster");
+			assertThat(work.dueAt == dueAt).as(instance).isEqualTo(instance.equals("app:one"));
+		}
 	}
 
 	@Nested
