@@ -5,7 +5,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import io.dlock.store.GrantId;
 import io.dlock.store.LockStore;
 import io.dlock.store.LockStore.RenewRequest;
-import io.dlock.store.RenewAnswer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What the store has granted to this instance: a lock for a TTL, with tokens for several
@@ -96,9 +96,9 @@ final class Grant {
 	}
 
 	/** A renewal without an answer extends nothing, and is repeated soon. */
-	void renewalEnded(long sentAt, long now, RenewAnswer answer) {
-		if (answer instanceof RenewAnswer.Unknown unknown) {
-			this.renewalError = " (" + Availability.message(unknown.cause()) + ")";
+	void renewalEnded(long sentAt, long now, @Nullable Throwable failure) {
+		if (failure != null) {
+			this.renewalError = " (" + Availability.message(failure) + ")";
 			this.renewAt = now + Math.min(this.terms.renewNanos() / 4, LONGEST_PAUSE);
 			return;
 		}

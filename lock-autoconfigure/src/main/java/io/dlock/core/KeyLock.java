@@ -412,7 +412,7 @@ final class KeyLock {
 		});
 	}
 
-	void renewed(Grant renewed, long sentAt, RenewAnswer answer) {
+	void renewalEnded(Grant renewed, long sentAt, @Nullable RenewAnswer answer, @Nullable Throwable failure) {
 		update(() -> {
 			if (this.lease == null || this.lease.grant != renewed) {
 				return;
@@ -425,7 +425,7 @@ final class KeyLock {
 				}
 				return;
 			}
-			renewed.renewalEnded(sentAt, this.session.now(), answer);
+			renewed.renewalEnded(sentAt, this.session.now(), failure);
 			this.session.renewals.wakeAt(renewed.wakeAt());
 		});
 	}

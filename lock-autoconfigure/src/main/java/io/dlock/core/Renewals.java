@@ -1,12 +1,9 @@
 package io.dlock.core;
 
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.stream.Collectors;
 
-import io.dlock.store.RenewAnswer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -65,30 +62,18 @@ final class Renewals {
 		if (next != Long.MAX_VALUE) {
 			wakeAt(now + next);
 		}
-		// One server that hangs does not delay the answers of the others.
-		due.stream()
-			.collect(Collectors.groupingBy((grant) -> this.session.server(grant.id.key())))
-			.values()
-			.forEach((grants) -> renew(grants, now));
+		due.forEach((grant) -> renew(grant, now));
 	}
 
-	private void renew(List<Grant> grants, long now) {
-		this.session.send((store) -> store.renew(grants.stream().map(Grant::renewal).toList()))
-			.whenComplete((answers, failure) -> answered(grants, now, (failure == null) ? answers
-					: Collections.nCopies(grants.size(), new RenewAnswer.Unknown(failure))));
-	}
-
-	private void answered(List<Grant> renewed, long sentAt, List<RenewAnswer> answers) {
-		for (int i = 0; i < answers.size(); i++) {
-			String name = renewed.get(i).id.key();
-			if (answers.get(i) instanceof RenewAnswer.Unknown unknown) {
-				this.session.availability.recordFailure(name, unknown.cause());
-			}
+	private void renew(Grant grant, long sentAt) {
+		String name = grant.id.key();
+		this.session.send((store) -> store.renew(grant.renewal())).whenComplete((answer, failure) -> {
+			Throwable cause = this.session.availability.recordFailure(name, failure);
 			KeyLock key = this.session.keys.get(name);
 			if (key != null) {
-				key.renewed(renewed.get(i), sentAt, answers.get(i));
+				key.renewalEnded(grant, sentAt, answer, cause);
 			}
-		}
+		});
 	}
 
 }

@@ -1,7 +1,6 @@
 package io.dlock.jdbc;
 
 import java.time.Instant;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
@@ -66,13 +65,8 @@ public final class JdbcLockStore implements LockStore {
 	}
 
 	@Override
-	public CompletionStage<List<RenewAnswer>> renew(List<RenewRequest> requests) {
-		List<CompletableFuture<RenewAnswer>> answers = requests.stream()
-			.map((request) -> step(Kind.OTHER, request.id(), (lock, now) -> lock.renew(request, now))
-				.exceptionally(RenewAnswer.Unknown::new))
-			.toList();
-		return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
-			.thenApply((done) -> answers.stream().map(CompletableFuture::join).toList());
+	public CompletionStage<RenewAnswer> renew(RenewRequest request) {
+		return step(Kind.OTHER, request.id(), (lock, now) -> lock.renew(request, now));
 	}
 
 	@Override

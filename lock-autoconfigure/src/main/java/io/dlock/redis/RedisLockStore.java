@@ -117,16 +117,10 @@ public final class RedisLockStore implements LockStore {
 	}
 
 	@Override
-	public CompletionStage<List<RenewAnswer>> renew(List<RenewRequest> requests) {
-		return all(requests.stream().map(this::renew));
-	}
-
-	/** One that fails does not affect the others. */
-	private CompletableFuture<RenewAnswer> renew(RenewRequest request) {
+	public CompletionStage<RenewAnswer> renew(RenewRequest request) {
 		Renewal renewal = new Renewal(this.keys, request);
 		return send(
-				(redis) -> redis.run(LockScript.RENEW, renewal.keys(), renewal.arguments()).thenApply(renewal::answer))
-			.exceptionally((failure) -> new RenewAnswer.Unknown(RedisErrors.unwrap(failure)));
+				(redis) -> redis.run(LockScript.RENEW, renewal.keys(), renewal.arguments()).thenApply(renewal::answer));
 	}
 
 	@Override

@@ -74,12 +74,8 @@ public class InMemoryLockStore implements LockStore {
 	}
 
 	@Override
-	public CompletionStage<List<RenewAnswer>> renew(List<RenewRequest> requests) {
-		return answer(() -> requests.stream().map(this::renew).toList());
-	}
-
-	protected RenewAnswer renew(RenewRequest request) {
-		return this.memory.update(request.id().key(), (lock, now) -> lock.renew(request, now));
+	public CompletionStage<RenewAnswer> renew(RenewRequest request) {
+		return step(request.id().key(), (lock, now) -> lock.renew(request, now));
 	}
 
 	@Override

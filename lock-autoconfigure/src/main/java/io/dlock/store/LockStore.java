@@ -55,11 +55,10 @@ public interface LockStore {
 	CompletionStage<Void> release(ReleaseRequest request);
 
 	/**
-	 * Renews grants: their TTL starts again. The answer for one that was released is
+	 * Renews a grant: its TTL starts again. The answer for one that was released is
 	 * {@link RenewAnswer.Lost}.
-	 * @return an answer for each request, in the same order
 	 */
-	CompletionStage<List<RenewAnswer>> renew(List<RenewRequest> requests);
+	CompletionStage<RenewAnswer> renew(RenewRequest request);
 
 	/**
 	 * Revokes a grant: it cannot be renewed any more, and its instance is notified. The

@@ -20,8 +20,4 @@ public sealed interface RenewAnswer {
 	record Lost(LossCause cause, String detail) implements RenewAnswer {
 	}
 
-	/** The outcome is unknown. The grant is neither renewed nor lost. */
-	record Unknown(Throwable cause) implements RenewAnswer {
-	}
-
 }

@@ -41,9 +41,9 @@ final class TestStore extends InMemoryLockStore {
 	}
 
 	@Override
-	protected RenewAnswer renew(RenewRequest request) {
-		return request.id().key().equals(this.notRenewed) ? new RenewAnswer.Unknown(unavailable())
-				: super.renew(request);
+	public CompletionStage<RenewAnswer> renew(RenewRequest request) {
+		boolean isRefused = request.id().key().equals(this.notRenewed);
+		return isRefused ? CompletableFuture.failedFuture(unavailable()) : super.renew(request);
 	}
 
 	@Override

@@ -13,7 +13,6 @@ import io.dlock.LossCause;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.store.LockStore;
-import io.dlock.store.RenewAnswer;
 import io.dlock.test.TestLocks;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -45,7 +44,7 @@ class HandOverAndLossTests {
 
 		this.bench.store.listener().changed(this.request.id());
 		this.bench.time.pass(Duration.ZERO);
-		this.bench.nextRenewal().all(new RenewAnswer.Lost(LossCause.REVOKED, "a user has told its holder to stop"));
+		this.bench.nextRenewal().lost(LossCause.REVOKED, "a user has told its holder to stop");
 		assertThat(this.lease.join().isValid()).isFalse();
 		assertThat(this.bench.events).contains("lost a 100 REVOKED");
 	}
@@ -60,7 +59,7 @@ class HandOverAndLossTests {
 		if (cause == LossCause.REVOKED) {
 			this.bench.store.listener().changed(this.request.id());
 			this.bench.time.pass(Duration.ZERO);
-			this.bench.nextRenewal().all(new RenewAnswer.Lost(cause, "a user has told its holder to stop"));
+			this.bench.nextRenewal().lost(cause, "a user has told its holder to stop");
 		}
 		else {
 			HeldLease held = ((LeaseHandle) this.lease.join()).lease();
@@ -84,7 +83,7 @@ class HandOverAndLossTests {
 		this.bench.store.listener().changed(this.request.id());
 		this.request.granted(100);
 		this.bench.time.pass(Duration.ZERO);
-		this.bench.nextRenewal().all(new RenewAnswer.Lost(LossCause.REVOKED, "a user has told its holder to stop"));
+		this.bench.nextRenewal().lost(LossCause.REVOKED, "a user has told its holder to stop");
 		assertThat(this.lease.join().isValid()).isFalse();
 	}
 
@@ -180,7 +179,7 @@ class HandOverAndLossTests {
 		List<LossCause> causes = new ArrayList<>();
 		this.lease.join().onLost(causes::add);
 		this.bench.time.pass(RegistryFixture.TTL.dividedBy(3));
-		this.bench.nextRenewal().all(new RenewAnswer.Lost(LossCause.TAKEN, "held by x"));
+		this.bench.nextRenewal().lost(LossCause.TAKEN, "held by x");
 		this.lease.join().onLost(causes::add);
 		assertThat(this.lease.join().isValid()).isFalse();
 		assertThat(causes).containsExactly(LossCause.TAKEN, LossCause.TAKEN);

@@ -9,7 +9,6 @@ import io.dlock.Leadership;
 import io.dlock.Lease;
 import io.dlock.LossCause;
 import io.dlock.event.LockAcquiredEvent;
-import io.dlock.store.RenewAnswer;
 import io.dlock.test.TestLocks;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
@@ -87,7 +86,7 @@ class LeadershipTests {
 		this.bench.reaction = (event) -> assertThat(this.bench.store.isQuiet()).isTrue();
 		this.bench.store.listener().changed(this.request.id());
 		this.bench.time.pass(Duration.ZERO);
-		this.bench.nextRenewal().all(new RenewAnswer.Lost(LossCause.REVOKED, "a user has told its holder to stop"));
+		this.bench.nextRenewal().lost(LossCause.REVOKED, "a user has told its holder to stop");
 		assertThat(this.bench.nextRelease().id()).isEqualTo(this.request.id());
 		this.bench.nextRequest();
 		assertThat(this.bench.events).containsExactly("acquired a 100", "lost a 100 REVOKED");
@@ -179,7 +178,7 @@ class LeadershipTests {
 
 	private void lose() {
 		this.bench.time.pass(RegistryFixture.TTL.dividedBy(3));
-		this.bench.nextRenewal().all(new RenewAnswer.Lost(LossCause.TAKEN, "held by x"));
+		this.bench.nextRenewal().lost(LossCause.TAKEN, "held by x");
 		this.bench.nextRelease().confirmed();
 	}
 

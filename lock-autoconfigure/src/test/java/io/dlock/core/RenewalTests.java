@@ -5,13 +5,15 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 import io.dlock.Lease;
 import io.dlock.LeaseLostException;
 import io.dlock.LockOptions;
 import io.dlock.LossCause;
-import io.dlock.store.RenewAnswer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -54,7 +56,7 @@ class RenewalTests {
 		this.bench.nextRequest().granted(100);
 		this.held.add(lease.join());
 		this.bench.time.pass(INTERVAL);
-		this.bench.nextRenewal().all(new RenewAnswer.Lost(LossCause.TAKEN, "held by another"));
+		this.bench.nextRenewal().lost(LossCause.TAKEN, "held by another");
 		assertThat(this.bench.events).endsWith("lost a 100 TAKEN");
 	}
 
@@ -62,7 +64,7 @@ class RenewalTests {
 	void repeatsARenewalOfUnknownOutcomeWhichExtendsNothing() {
 		Lease lease = hold("a");
 		this.bench.time.pass(INTERVAL);
-		this.bench.nextRenewal().all(new RenewAnswer.Unknown(new IllegalStateException("TRYAGAIN")));
+		this.bench.nextRenewal().answer().completeExceptionally(new IllegalStateException("TRYAGAIN"));
 		assertThat(lease.remaining()).isEqualTo(VALID.minus(INTERVAL));
 		this.bench.time.pass(Duration.ofMillis(250));
 		this.bench.nextRenewal().timesOut();
@@ -76,7 +78,7 @@ class RenewalTests {
 		hold("a");
 		try (LogRecorder log = LogRecorder.of(HeldLease.class)) {
 			this.bench.time.pass(INTERVAL);
-			this.bench.nextRenewal().all(new RenewAnswer.Unknown(new IllegalStateException("TRYAGAIN")));
+			this.bench.nextRenewal().answer().completeExceptionally(new IllegalStateException("TRYAGAIN"));
 			this.bench.time.pass(VALID);
 			assertThat(log.lines()).singleElement(STRING).contains("no renewal was confirmed in time (TRYAGAIN)");
 		}
@@ -111,46 +113,40 @@ class RenewalTests {
 		this.held.add(shorter.join());
 		this.bench.store.listener().connected();
 		this.bench.time.pass(Duration.ZERO);
-		StubLockStore.Renew renewal = this.bench.nextRenewal();
-		assertThat(renewal.requests()).hasSize(3);
+		Map<String, StubLockStore.Renew> renewals = Stream.generate(this.bench::nextRenewal)
+			.limit(3)
+			.collect(Collectors.toMap((each) -> each.request().id().key(), (each) -> each));
 		this.bench.time.pass(Duration.ofMillis(3600));
 		assertThat(this.bench.events).endsWith("lost c 100 EXPIRED");
 		assertThat(this.bench.store.isQuiet()).as("the work has the rest of the TTL to stop").isTrue();
 		this.bench.time.pass(Duration.ofMillis(400));
 		this.bench.nextRelease().confirmed();
-		renewal.answer()
-			.complete(renewal.requests()
-				.stream()
-				.<RenewAnswer>map((each) -> each.id().key().equals("a") ? new RenewAnswer.Renewed()
-						: new RenewAnswer.Lost(LossCause.DELETED, "gone"))
-				.toList());
+		renewals.get("a").renewed();
+		renewals.get("b").lost(LossCause.DELETED, "gone");
+		renewals.get("c").renewed();
 		assertThat(this.bench.events).endsWith("lost c 100 EXPIRED", "lost b 100 DELETED");
 		assertThat(this.held).filteredOn(Lease::isValid).extracting(Lease::key).containsExactly("a");
 	}
 
 	@Test
-	void renewsManyGrantsInFewCommandsSpreadOverTheInterval() {
+	void spreadsTheRenewalsOfManyGrantsOverTheInterval() {
 		for (int i = 0; i < 1000; i++) {
 			hold("key-" + i);
 		}
-		int commands = 0;
 		int renewals = 0;
 		int most = 0;
 		for (int step = 0; step < 100; step++) {
 			this.bench.time.pass(INTERVAL.dividedBy(10));
 			int inStep = 0;
 			while (!this.bench.store.isQuiet()) {
-				StubLockStore.Renew renewal = this.bench.nextRenewal();
-				inStep += renewal.requests().size();
-				commands++;
-				renewal.renewed();
+				this.bench.nextRenewal().renewed();
+				inStep++;
 			}
 			renewals += inStep;
 			most = (step > 50) ? Math.max(most, inStep) : 0;
 		}
 		assertThat(this.bench.events).allMatch((event) -> event.startsWith("acquired"));
 		assertThat(renewals).isBetween(9_000, 13_500);
-		assertThat(renewals / commands).as("renewals in a command").isGreaterThan(10);
 		assertThat(most).as("renewals in a tenth of the interval").isLessThan(400);
 	}
 

@@ -2,7 +2,6 @@ package io.dlock.core;
 
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -86,8 +85,8 @@ final class SimulatedNetwork extends ForwardingStore {
 	}
 
 	@Override
-	public CompletionStage<List<RenewAnswer>> renew(List<RenewRequest> requests) {
-		return send("renew " + requests, () -> super.renew(requests));
+	public CompletionStage<RenewAnswer> renew(RenewRequest request) {
+		return send("renew " + request, () -> super.renew(request));
 	}
 
 	boolean hasCommand() {

@@ -9,6 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedDeque;
 
+import io.dlock.LossCause;
 import io.dlock.store.AcquireAnswer;
 import io.dlock.store.GrantId;
 import io.dlock.store.LockStore;
@@ -71,8 +72,8 @@ final class StubLockStore implements LockStore {
 	}
 
 	@Override
-	public CompletionStage<List<RenewAnswer>> renew(List<RenewRequest> requests) {
-		return send(new Renew(requests, new CompletableFuture<>())).answer();
+	public CompletionStage<RenewAnswer> renew(RenewRequest request) {
+		return send(new Renew(request, new CompletableFuture<>())).answer();
 	}
 
 	@Override
@@ -187,14 +188,14 @@ final class StubLockStore implements LockStore {
 
 	}
 
-	record Renew(List<RenewRequest> requests, CompletableFuture<List<RenewAnswer>> answer) implements Command {
+	record Renew(RenewRequest request, CompletableFuture<RenewAnswer> answer) implements Command {
 
 		void renewed() {
-			all(new RenewAnswer.Renewed());
+			this.answer.complete(new RenewAnswer.Renewed());
 		}
 
-		void all(RenewAnswer each) {
-			this.answer.complete(this.requests.stream().map((request) -> each).toList());
+		void lost(LossCause cause, String detail) {
+			this.answer.complete(new RenewAnswer.Lost(cause, detail));
 		}
 
 	}

@@ -47,8 +47,8 @@ public class ForwardingStore implements LockStore {
 	}
 
 	@Override
-	public CompletionStage<List<RenewAnswer>> renew(List<RenewRequest> requests) {
-		return this.store.renew(requests);
+	public CompletionStage<RenewAnswer> renew(RenewRequest request) {
+		return this.store.renew(request);
 	}
 
 	@Override

@@ -1,7 +1,6 @@
 package io.dlock.history;
 
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -43,16 +42,13 @@ public final class WatchedStore extends ForwardingStore {
 	}
 
 	@Override
-	public CompletionStage<List<RenewAnswer>> renew(List<RenewRequest> requests) {
+	public CompletionStage<RenewAnswer> renew(RenewRequest request) {
 		long sentAt = this.clock.getAsLong();
-		return super.renew(requests).thenApply((answers) -> {
-			for (int i = 0; i < answers.size(); i++) {
-				RenewRequest request = requests.get(i);
-				if (answers.get(i) instanceof RenewAnswer.Renewed) {
-					confirmed(request.id(), request.token(), sentAt, request.ttl());
-				}
+		return super.renew(request).thenApply((answer) -> {
+			if (answer instanceof RenewAnswer.Renewed) {
+				confirmed(request.id(), request.token(), sentAt, request.ttl());
 			}
-			return answers;
+			return answer;
 		});
 	}
 

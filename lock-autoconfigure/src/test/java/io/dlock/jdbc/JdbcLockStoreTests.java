@@ -6,6 +6,7 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -285,15 +286,14 @@ class JdbcLockStoreTests {
 					blocked.forEach((row) -> this.store.database
 						.update("UPDATE dlock_locks SET token = '' WHERE name = ?", row.id().key()));
 					for (int i = 0; i < 3; i++) {
-						CompletableFuture<List<RenewAnswer>> answers = this.one.store()
-							.renew(blocked)
-							.toCompletableFuture();
+						var answers = blocked.stream().map(this.one.store()::renew).toList();
 						assertThat(this.one.renew(this.one.renewal(KEY, 100, granted, LONG)))
 							.isEqualTo(new RenewAnswer.Renewed());
-						assertThat(answers.join()).hasOnlyElementsOfType(RenewAnswer.Unknown.class);
+						answers.forEach((answer) -> assertThatThrownBy(answer.toCompletableFuture()::join)
+							.hasCauseInstanceOf(ConcurrentModificationException.class));
 					}
 				});
-			assertThat(this.one.renew(blocked)).containsOnly(new RenewAnswer.Renewed());
+			assertThat(blocked.stream().map(this.one::renew)).containsOnly(new RenewAnswer.Renewed());
 		}
 
 		/** In MySQL, it may also wait for the gap beside a row that is locked. */

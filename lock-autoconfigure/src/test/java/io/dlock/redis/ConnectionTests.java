@@ -236,9 +236,8 @@ class ConnectionTests extends RedisTestSupport {
 		assertThat(failure(() -> one.tryTo(KEY, 1, LONG))).isInstanceOf(NotSentException.class)
 			.hasMessageContaining("Redis, the tested one");
 		assertThat(failure(() -> one.release(KEY, 1))).isInstanceOf(NotSentException.class);
-		assertThat(one.renew(one.renewal(KEY, 1, new AcquireAnswer.Granted(1), LONG))).isInstanceOfSatisfying(
-				RenewAnswer.Unknown.class,
-				(unknown) -> assertThat(unknown.cause()).isInstanceOf(NotSentException.class));
+		assertThat(failure(() -> one.renew(one.renewal(KEY, 1, new AcquireAnswer.Granted(1), LONG))))
+			.isInstanceOf(NotSentException.class);
 		assertThat(Duration.ofNanos(System.nanoTime() - startedAt))
 			.isLessThan(TestConnectionFactories.COMMAND_TIMEOUT.multipliedBy(3));
 	}

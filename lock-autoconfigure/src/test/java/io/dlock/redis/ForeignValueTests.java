@@ -60,17 +60,13 @@ class ForeignValueTests extends RedisTestSupport {
 
 	@Test
 	void aKeyOfAnotherTypeDoesNotAffectTheRenewalOfOthers() {
-		AcquireAnswer.Granted first = this.one.acquire("first", 1, TEN_SECONDS);
 		AcquireAnswer.Granted second = this.one.acquire("second", 2, TEN_SECONDS);
 		AcquireAnswer.Granted third = this.one.acquire("third", 3, TEN_SECONDS);
 		this.server.cli("DEL", "dlock:{second}");
 		this.server.cli("HSET", "dlock:{second}", "a", "b");
-		List<RenewAnswer> answers = this.one.renew(List.of(this.one.renewal("first", 1, first, LONG),
-				this.one.renewal("second", 2, second, LONG), this.one.renewal("third", 3, third, LONG)));
-		assertThat(answers.get(0)).isEqualTo(new RenewAnswer.Renewed());
-		assertThat(answers.get(1)).isInstanceOfSatisfying(RenewAnswer.Unknown.class,
-				(unknown) -> assertThat(unknown.cause()).isInstanceOf(ForeignValueException.class));
-		assertThat(answers.get(2)).isEqualTo(new RenewAnswer.Renewed());
+		assertThatThrownBy(() -> this.one.renew(this.one.renewal("second", 2, second, LONG)))
+			.hasCauseInstanceOf(ForeignValueException.class);
+		assertThat(this.one.renew(this.one.renewal("third", 3, third, LONG))).isEqualTo(new RenewAnswer.Renewed());
 		assertThat(number("PTTL", "dlock:{third}")).isGreaterThan(TEN_SECONDS.toMillis());
 	}
 

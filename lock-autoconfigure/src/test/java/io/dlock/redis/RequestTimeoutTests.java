@@ -1,7 +1,6 @@
 package io.dlock.redis;
 
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -65,7 +64,7 @@ class RequestTimeoutTests extends RedisTestSupport {
 		LockStore store = one.store();
 		GrantId grant = one.grant(KEY, 1);
 		return Stream.of(store.acquire(new AcquireRequest(grant, LONG, 0, Duration.ZERO, null)),
-				store.renew(List.of(new RenewRequest(grant, 1, LONG))),
+				store.renew(new RenewRequest(grant, 1, LONG)),
 				store.release(new ReleaseRequest(grant, Duration.ZERO, null)), store.revoke(grant, null),
 				store.describe(KEY), store.find(1), store.check());
 	}

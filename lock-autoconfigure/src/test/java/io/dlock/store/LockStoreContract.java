@@ -340,17 +340,16 @@ public abstract class LockStoreContract {
 	}
 
 	@Test
-	void answersEachOfManyRenewalsInOrder() {
+	void answersEachOfManyRenewalsThatComeTogether() {
 		List<RenewRequest> requests = IntStream.range(0, 250).mapToObj((i) -> {
 			AcquireAnswer.Granted granted = this.one.acquire(KEY + i, i, LONG);
 			return this.one.renewal(KEY + i, i, granted, LONG);
 		}).toList();
 		this.one.release(KEY + 120, 120);
-		List<RenewAnswer> verdicts = this.one.renew(requests);
-		assertThat(verdicts).hasSize(250);
-		assertThat(verdicts.get(120)).isInstanceOf(RenewAnswer.Lost.class);
-		assertThat(verdicts).filteredOn(RenewAnswer.Renewed.class::isInstance).hasSize(249);
-		assertThat(this.one.renew(List.of())).isEmpty();
+		var sent = requests.stream().map(this.one.store()::renew).toList();
+		List<RenewAnswer> answers = sent.stream().map((answer) -> answer.toCompletableFuture().join()).toList();
+		assertThat(answers.get(120)).isInstanceOf(RenewAnswer.Lost.class);
+		assertThat(answers).filteredOn(RenewAnswer.Renewed.class::isInstance).hasSize(249);
 	}
 
 	@Test

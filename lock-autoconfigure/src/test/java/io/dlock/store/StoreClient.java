@@ -1,7 +1,6 @@
 package io.dlock.store;
 
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
@@ -117,11 +116,7 @@ public final class StoreClient implements AutoCloseable {
 	}
 
 	public RenewAnswer renew(RenewRequest request) {
-		return renew(List.of(request)).get(0);
-	}
-
-	public List<RenewAnswer> renew(List<RenewRequest> requests) {
-		return answer(this.store.renew(requests));
+		return answer(this.store.renew(request));
 	}
 
 	public RenewRequest renewal(String key, long counter, AcquireAnswer.Granted granted, Duration ttl) {
