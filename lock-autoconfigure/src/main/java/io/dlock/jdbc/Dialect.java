@@ -107,15 +107,6 @@ enum Dialect {
 	}
 
 	/**
-	 * Lets PostgreSQL end a statement that may wait for others. To do it, the driver
-	 * would need another connection. It is for one transaction: a setting of the session
-	 * would reach other clients of PgBouncer.
-	 */
-	static String limit(int seconds) {
-		return "set_config('statement_timeout', '" + seconds + "s', true)";
-	}
-
-	/**
 	 * Returns whether a transaction can compare the versions of the fence, as an
 	 * expression. If it is false, the server reads no row. A replica may not have the
 	 * latest version. Serializable transactions are compared by the database itself, and

@@ -39,10 +39,13 @@ final class LockTable implements AutoCloseable {
 	private static final int TIMEOUT_SECONDS = 1;
 
 	/**
-	 * For statements that may wait for others. Those for known rows wait for no one, and
-	 * would take a quarter longer.
+	 * Lets PostgreSQL end a statement that may wait for others. To do it, the driver
+	 * would need another connection. It is for one transaction: a setting of the session
+	 * would reach other clients of PgBouncer.
+	 * <p>
+	 * Statements for known rows wait for no one, and would take a quarter longer with it.
 	 */
-	static final String LIMITED = Dialect.limit(TIMEOUT_SECONDS);
+	static final String LIMITED = "set_config('statement_timeout', '" + TIMEOUT_SECONDS + "s', true)";
 
 	/**
 	 * For releases. After a crash of the server, a lock that was released just before is

@@ -12,24 +12,19 @@ import org.jspecify.annotations.Nullable;
  * Decides whether a {@link SingletonJob} runs when a scheduler calls it. When the
  * application itself calls it, the job runs whenever its lock is free.
  */
-@FunctionalInterface
 public interface ScheduledRuns {
 
 	/** Claims the run that is due, with its lock, if a scheduler calls the job. */
 	Claim claim(GuardedMethod job, String key, MethodInvocation invocation);
 
 	/** Whether a scheduler calls, so that a refusal is a failure of the run. */
-	default boolean isScheduled(MethodInvocation invocation) {
-		return false;
-	}
+	boolean isScheduled(MethodInvocation invocation);
 
 	/**
 	 * Remembers the scheduler that calls, because later advice may change the thread.
 	 * @param isNested whether another job calls, and not the scheduler
 	 */
-	default @Nullable Object attach(MethodInvocation invocation, boolean isNested) throws Throwable {
-		return invocation.proceed();
-	}
+	@Nullable Object attach(MethodInvocation invocation, boolean isNested) throws Throwable;
 
 	/**
 	 * What a call does.

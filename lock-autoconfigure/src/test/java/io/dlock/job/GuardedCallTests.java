@@ -248,7 +248,7 @@ class GuardedCallTests {
 		ScheduledRun run = mock();
 		given(run.lease()).willReturn(lease);
 		given(run.run()).willReturn(new RunRecord(Instant.now(), Instant.now(), null, "one", State.RUNNING, 1, 0, ""));
-		this.context.scheduler = (job, key, invocation) -> new Claim(true, run);
+		this.context.claim = new Claim(true, run);
 		return run;
 	}
 

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Supplier;
 
 import io.dlock.LockRegistry;
 import io.dlock.core.LeasingLockRegistry;
@@ -14,6 +15,7 @@ import io.dlock.test.TestLocks;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationHandler;
 import io.micrometer.observation.ObservationRegistry;
+import org.aopalliance.intercept.MethodInvocation;
 
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.core.env.MapPropertySource;
@@ -25,7 +27,7 @@ final class JobContext {
 
 	static final Duration TIMEOUT = Duration.ofSeconds(20);
 
-	static final ScheduledRuns NO_SCHEDULER = (job, key, invocation) -> Claim.DIRECT;
+	static final ScheduledRuns NO_SCHEDULER = new FixedClaims(() -> Claim.DIRECT);
 
 	private final ObservationRegistry observations = ObservationRegistry.create();
 
@@ -36,8 +38,8 @@ final class JobContext {
 	/** How long jobs may take to end before a shutdown interrupts them. */
 	volatile Duration patience = Duration.ZERO;
 
-	/** Decides whether a job runs. */
-	volatile ScheduledRuns scheduler = NO_SCHEDULER;
+	/** What the next call of a job does. */
+	volatile Claim claim = Claim.DIRECT;
 
 	private final Duration stopTimeout;
 
@@ -56,7 +58,7 @@ final class JobContext {
 		this.stopTimeout = stopTimeout;
 		this.observations.observationConfig().observationHandler(new Outcomes(this.outcomes));
 		this.beans.registerBean(JobContext.class, () -> this);
-		ScheduledRuns runs = (job, key, invocation) -> this.scheduler.claim(job, key, invocation);
+		ScheduledRuns runs = new FixedClaims(() -> this.claim);
 		this.beans.registerBean(GuardedMethodPostProcessor.class,
 				() -> new GuardedMethodPostProcessor(this.beans, this::registry, runs, () -> this.observations));
 		this.beans.registerBean(BeforeLockPostProcessor.class, () -> new BeforeLockPostProcessor(runs));
@@ -115,6 +117,26 @@ final class JobContext {
 	void close() {
 		this.beans.close();
 		this.locks.close();
+	}
+
+	/** Says what the test has chosen, and knows no scheduler. */
+	private record FixedClaims(Supplier<Claim> next) implements ScheduledRuns {
+
+		@Override
+		public Claim claim(GuardedMethod job, String key, MethodInvocation invocation) {
+			return this.next.get();
+		}
+
+		@Override
+		public boolean isScheduled(MethodInvocation invocation) {
+			return false;
+		}
+
+		@Override
+		public Object attach(MethodInvocation invocation, boolean isNested) throws Throwable {
+			return invocation.proceed();
+		}
+
 	}
 
 	private record Outcomes(List<String> outcomes) implements ObservationHandler<Observation.Context> {
