@@ -43,8 +43,10 @@ enum Dialect {
 	 */
 	String introduce(String instanceId, Connection connection) throws SQLException {
 		if (this == MYSQL) {
-			// For rows, where MySQL makes it 1 s, and for the table.
-			connection.createStatement().execute("SET innodb_lock_wait_timeout = 0, lock_wait_timeout = 1");
+			// The driver may only believe that it commits. The limits are for rows, where
+			// MySQL makes it 1 s, and for the table.
+			connection.createStatement()
+				.execute("SET autocommit = 1, innodb_lock_wait_timeout = 0, lock_wait_timeout = 1");
 			return " /* dlock " + instanceId.replaceAll("[^\\w.:-]", "") + " */";
 		}
 		if (this == POSTGRES) {

@@ -100,7 +100,9 @@ final class RowWork {
 		}
 		this.attempts++;
 		if (!this.isHolder) {
-			long longest = Math.min((now - this.dueAt) << Math.min(this.attempts, 7), PATIENCE / 2) + 1;
+			// A group that is sent again in halves comes before it is due.
+			long attempt = Math.max(0, now - this.dueAt);
+			long longest = Math.min(attempt << Math.min(this.attempts, 7), PATIENCE / 2) + 1;
 			this.dueAt = now + ThreadLocalRandom.current().nextLong(longest);
 		}
 		if (now - this.firstConflictAt > PATIENCE) {

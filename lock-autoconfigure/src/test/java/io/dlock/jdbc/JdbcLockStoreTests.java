@@ -344,6 +344,15 @@ class JdbcLockStoreTests {
 		}
 	}
 
+	/** A group that the database refuses is sent again in halves, without a pause. */
+	@Test
+	void aConflictMayComeBeforeThePauseAfterTheLastOneIsOver() {
+		RowWork work = new RowWork("orders", 0);
+		work.dueAt = System.nanoTime() + Duration.ofHours(1).toNanos();
+		work.repeat("another instance was faster");
+		assertThat(Duration.ofNanos(work.dueAt - System.nanoTime())).isLessThan(Duration.ofSeconds(1));
+	}
+
 	@Nested
 	class InH2 extends InDatabase {
 
@@ -381,6 +390,17 @@ class JdbcLockStoreTests {
 			});
 			shop.setPassword("two");
 			await().ignoreExceptions().until(() -> four.tryTo(KEY, 1, LONG) instanceof AcquireAnswer.Granted);
+		}
+
+		/** MySQL's driver believes that it commits, and ignores setAutoCommit(true). */
+		@Test
+		void aLockIsCommittedWhateverTheDriverBelieves() {
+			String url = SERVER.url().replace("mariadb", "mysql")
+					+ "&useLocalSessionState=true&sessionVariables=autocommit=0";
+			start("app:four", new JdbcLockStore(new JdbcStoreSettings(new DriverManagerDataSource(url, "dlock", ""),
+					"dlock_locks", "dlock_fence", Duration.ofSeconds(5))))
+				.acquire(KEY, 1, LONG);
+			assertThat(this.one.holder(KEY)).isPresent();
 		}
 
 		/** Such as a commit that waits for a replica. Each new one would wait, too. */
