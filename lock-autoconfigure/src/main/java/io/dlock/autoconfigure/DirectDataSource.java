@@ -128,7 +128,7 @@ final class DirectDataSource extends DelegatingDataSource {
 		}
 		catch (SQLException ex) {
 			throw new SQLException(
-					"%s. dlock connects to %s as user %s. If the application can connect, but dlock cannot, define another DataSource for dlock"
+					"%s. dlock connects to %s as user %s, with the settings of the pool, but with nothing that a wrapper around it adds. If the application can connect, set that on the pool, or define another DataSource for dlock"
 						.formatted(ex.getMessage(), this, name),
 					ex.getSQLState(), ex.getErrorCode(), ex);
 		}
@@ -172,14 +172,15 @@ final class DirectDataSource extends DelegatingDataSource {
 		String url = String.valueOf(find(settings, "jdbcUrl", "url", "URL"));
 		properties.put("connectionAttributes", "program_name:dlock"); // in MySQL
 		// A login that hangs leaves a thread, which has to end. PostgreSQL's driver
-		// counts
-		// in seconds, also in a wrapper. Other drivers and AWS count in milliseconds.
+		// counts in seconds, also in a wrapper. Others and AWS count in milliseconds.
 		boolean isInSeconds = url.contains("postgresql:") && !url.startsWith("jdbc:aws-wrapper:");
 		properties.putIfAbsent("socketTimeout", isInSeconds ? "40" : "40000");
 		if (find(settings, "driver") instanceof Driver given) {
 			return new SimpleDriverDataSource(given, url, properties);
 		}
-		return new DriverDataSource(url, (String) find(settings, "driverClassName"), properties, null, null);
+		// If the user is in the URL, the caller passes no login on.
+		String password = (String) find(settings, TOMCAT_PASSWORD, "password");
+		return new DriverDataSource(url, (String) find(settings, "driverClassName"), properties, null, password);
 	}
 
 	/** Returns the URL without its parameters and users, which may have passwords. */

@@ -82,7 +82,7 @@ abstract class ConnectionSet implements AutoCloseable {
 		}
 		catch (CompletionException ex) {
 			if (!RedisErrors.isRefusal(ex)) {
-				throw ex;
+				throw new CompletionException(new RedisConnectionException("SUBSCRIBE has failed", ex.getCause()));
 			}
 			this.notificationError = RedisErrors.explain(ex).getMessage();
 		}

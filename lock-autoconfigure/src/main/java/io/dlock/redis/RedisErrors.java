@@ -43,6 +43,8 @@ final class RedisErrors {
 					"it does not use TLS: set its TLS port, or dlock.ssl.enabled to false"),
 			new Remedy("PKIX|certificate|No (subject|name)|fatal alert",
 					"set dlock.ssl.bundle to one that fits its certificate, and use the host name in that"),
+			new Remedy("SUBSCRIBE has failed",
+					"if this is a proxy without that command, set dlock.host to Redis itself"),
 			new Remedy("first byte: |closed prematurely|Connection reset",
 					"check dlock.host and dlock.port. If it uses TLS, set dlock.ssl.enabled to true"),
 			new Remedy("timed out after",

@@ -165,6 +165,17 @@ class DatabaseConnectionTests {
 	}
 
 	@Test
+	void theUserMayBeInTheUrlAndThePasswordBesideIt() throws SQLException {
+		HikariDataSource pool = new HikariDataSource();
+		pool.setJdbcUrl("jdbc:h2:mem:user;USER=shop");
+		pool.setPassword("secret");
+		try (Connection first = DriverManager.getConnection("jdbc:h2:mem:user", "shop", "secret");
+				Connection own = new DirectDataSource(pool).getConnection()) {
+			assertThat(own.getCatalog()).isEqualTo(first.getCatalog());
+		}
+	}
+
+	@Test
 	void theDriverMayBeAnObject() throws SQLException {
 		given(this.driver.connect(any(), any())).willReturn(this.opened);
 		assertThat(new DirectDataSource(new SimpleDriverDataSource(this.driver, "jdbc:any:shop")).getConnection())
@@ -230,7 +241,7 @@ class DatabaseConnectionTests {
 		pool.setJdbcUrl("jdbc:postgresql://localhost:1/shop?password=secret");
 		pool.setUsername("me");
 		assertThatThrownBy(() -> new DirectDataSource(pool).getConnection()).isInstanceOf(SQLException.class)
-			.hasMessageContaining("jdbc:postgresql://localhost:1/shop… as user me")
+			.hasMessageContainingAll("jdbc:postgresql://localhost:1/shop… as user me", "wrapper")
 			.hasMessageNotContaining("secret");
 	}
 

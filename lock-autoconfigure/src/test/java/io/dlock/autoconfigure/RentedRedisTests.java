@@ -27,6 +27,7 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.ChannelPromise;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -42,6 +43,7 @@ import org.springframework.data.redis.connection.lettuce.RedisCredentialsProvide
 
 import static io.dlock.testing.TestApplications.await;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 /**
  * Real servers that behave as those of cloud services do, according to their users. The
@@ -99,6 +101,24 @@ class RentedRedisTests {
 		assertLocks(new RedisStandaloneConfiguration(server.host(), server.port()));
 	}
 
+	/** The application works, because it never subscribes. */
+	@Test
+	void aProxyThatClosesTheConnectionOfASubscriberIsNamed() {
+		RedisServer server = this.applications.closing(RedisServer.start());
+		this.client.clientResources(ClientResources.builder().nettyCustomizer(new NettyCustomizer() {
+			@Override
+			public void afterChannelInitialized(Channel channel) {
+				channel.pipeline().addFirst(new NoSubscribers());
+			}
+		}).build());
+		this.applications.share(new LettuceConnectionFactory(
+				new RedisStandaloneConfiguration(server.host(), server.port()), this.client.build()));
+		TestApplication application = this.applications.run();
+		Awaitility.await()
+			.untilAsserted(() -> assertThatThrownBy(() -> application.locks().holder("orders"))
+				.hasMessageContainingAll("SUBSCRIBE", "proxy"));
+	}
+
 	/** As with IAM or Entra ID. */
 	@ParameterizedTest
 	@EnumSource
@@ -143,6 +163,22 @@ class RentedRedisTests {
 		two.events().await("Listening orders");
 		lease.close();
 		await(waiting).close();
+	}
+
+	private static final class NoSubscribers extends ChannelOutboundHandlerAdapter {
+
+		@Override
+		public void write(ChannelHandlerContext context, Object message, ChannelPromise written) throws Exception {
+			ByteBuf commands = (ByteBuf) message;
+			if (commands.toString(StandardCharsets.ISO_8859_1).contains("\r\nSUBSCRIBE\r\n")) {
+				commands.release();
+				written.setSuccess();
+				super.close(context, context.newPromise());
+				return;
+			}
+			super.write(context, message, written);
+		}
+
 	}
 
 	/**
