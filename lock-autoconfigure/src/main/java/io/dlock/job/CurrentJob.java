@@ -52,7 +52,8 @@ public final class CurrentJob {
 
 	/**
 	 * {@return the time for which the current job runs, however late it is} In a direct
-	 * call, this is the time of the call.
+	 * call, this is the time of the call. So it is in an annotated method that the job
+	 * calls: pass the time on to it.
 	 * @throws IllegalStateException if no job runs on this thread
 	 */
 	public static Instant scheduledTime() {
