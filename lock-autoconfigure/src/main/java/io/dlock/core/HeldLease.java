@@ -107,8 +107,9 @@ public final class HeldLease implements Lease {
 		this.since = session.now();
 		this.waitedNanos = this.since - caller.since;
 		Duration longest = this.terms.options().maxHold();
-		this.maxHold = (longest == null) ? null : session.timer.schedule(TimeUnit.NANOSECONDS.convert(longest),
-				() -> keyLock.lose(this, LossCause.MAX_HOLD_EXCEEDED, "it was held for longer than its maxHold"));
+		this.maxHold = (longest == null) ? null
+				: session.timer.schedule(TimeUnit.NANOSECONDS.convert(longest), () -> keyLock.loseButKeepLock(this,
+						LossCause.MAX_HOLD_EXCEEDED, "it was held for longer than its maxHold"));
 	}
 
 	@Override
@@ -185,7 +186,8 @@ public final class HeldLease implements Lease {
 				.formatted(greaterToken, TOKEN_LIMIT, key()));
 		}
 		this.session.sawToken(greaterToken);
-		this.keyLock.lose(this, LossCause.TAKEN, "another lease has done its work, with token " + greaterToken);
+		this.keyLock.loseButKeepLock(this, LossCause.TAKEN,
+				"another lease has done its work, with token " + greaterToken);
 	}
 
 	/** Says that a lease belongs to work that may go on when its thread does not. */
@@ -315,7 +317,8 @@ public final class HeldLease implements Lease {
 	 */
 	void endAtStop(Set<Long> stopping) {
 		if (this.isAbandoned || isUsedByOthers(stopping)) {
-			this.keyLock.lose(this, LossCause.STOPPED, "the application stops, and its work has not ended in time");
+			this.keyLock.loseButKeepLock(this, LossCause.STOPPED,
+					"the application stops, and its work has not ended in time");
 		}
 		else {
 			release();

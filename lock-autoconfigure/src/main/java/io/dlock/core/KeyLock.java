@@ -276,9 +276,11 @@ final class KeyLock {
 		boolean asksAgain = asked.asksAgain;
 		asked.asksAgain = false;
 		asked.isUnanswered = false;
-		asked.isKnown |= !(answer instanceof AcquireAnswer.Held) && !(failure instanceof NotSentException);
+		asked.mayBeStored |= !(answer instanceof AcquireAnswer.Held) && !(failure instanceof NotSentException);
 		if (asked != this.request) {
-			// Again: on another connection, the first release may have come too early.
+			// It was released while this answer was on its way. On another connection,
+			// that
+			// release may have overtaken the request, so it is sent again.
 			giveBack(asked, null);
 			return;
 		}
@@ -490,7 +492,7 @@ final class KeyLock {
 	 */
 	private void giveBack(Request asked, @Nullable HeldLease last) {
 		asked.nextAsk.cancel();
-		if (!asked.isKnown && !asked.isUnanswered) {
+		if (!asked.mayBeStored && !asked.isUnanswered) {
 			return;
 		}
 		ReleaseRequest command;
@@ -511,7 +513,7 @@ final class KeyLock {
 	 * Ends a lease whose lock this instance still has: at its maxHold, for example. The
 	 * lock stays taken until the work under it has ended.
 	 */
-	void lose(HeldLease lost, LossCause cause, String detail) {
+	void loseButKeepLock(HeldLease lost, LossCause cause, String detail) {
 		update(() -> {
 			if (this.lease == lost) {
 				end(lost, cause, detail);

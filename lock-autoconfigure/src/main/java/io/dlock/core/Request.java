@@ -35,7 +35,7 @@ final class Request {
 	boolean asksAgain;
 
 	/** Whether the store may know the id, so that it has to be released. */
-	boolean isKnown;
+	boolean mayBeStored;
 
 	/** Why the last command has failed, or null after an answer. */
 	@Nullable Throwable failure;

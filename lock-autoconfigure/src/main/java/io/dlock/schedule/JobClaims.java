@@ -173,16 +173,16 @@ public final class JobClaims implements ScheduledRuns {
 		String detail = (ring.user() != null) ? "Started by " + ring.user() : "";
 		// The note still has the token that was read. If another instance has run the job
 		// since then, the store has a greater one, and refuses the lock.
-		JobHistory started = state.history().started(next, state.now(), locks.instanceId(), detail);
+		JobHistory proposed = state.history().started(next, state.now(), locks.instanceId(), detail);
 		Optional<Lease> lease = locks
-			.get(key, LockKind.JOB, job.lockOptions(), job.minHold(), JobNotes.note(job, started))
+			.get(key, LockKind.JOB, job.lockOptions(), job.minHold(), JobNotes.note(job, proposed))
 			.tryAcquire();
 		if (lease.isEmpty()) {
 			logger.debug("{} was due, but another instance was faster", job);
 			ring.task().ringAfter(job, slack(ring.task()));
 			return Optional.empty();
 		}
-		JobHistory claimed = new JobHistory(lease.get().fencingToken(), started.runs());
+		JobHistory claimed = new JobHistory(lease.get().fencingToken(), proposed.runs());
 		this.notes.started(job, claimed);
 		return Optional.of(new ClaimedRun(this.notes, job, ring.task(), lease.get(), claimed, answered));
 	}

@@ -264,8 +264,9 @@ record JobHistory(long writerToken, List<RunRecord> runs) {
 	}
 
 	/**
-	 * The time of the crash is not known, so the run has no end. It is not repeated if it
-	 * may still be active because the store has lost data.
+	 * The time of the crash is not known, so the run has no end. If the store has lost
+	 * data, it may still be active. Then it counts as stopping, because such a run is not
+	 * repeated.
 	 */
 	private JobHistory crashed(boolean mayBeActive) {
 		return changed(this.runs.get(0)

@@ -105,8 +105,8 @@ public interface LockStore {
 	 * @param waited how long its caller has waited, which decides about its place in the
 	 * queue, or null if it does not wait
 	 * @param note is written if the grant gets the key now. Only for a request that does
-	 * not wait: a key is handed over without it. The key counts as held if a later holder
-	 * than the note knows has written the same note
+	 * not wait: a key is handed over without it. If the store has a note of this name
+	 * with a greater token, the answer is <em>held</em>, even if the key is free
 	 */
 	record AcquireRequest(GrantId id, Duration ttl, long seenToken, @Nullable Duration waited, @Nullable Note note) {
 	}

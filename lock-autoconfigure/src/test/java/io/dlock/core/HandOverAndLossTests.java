@@ -63,7 +63,7 @@ class HandOverAndLossTests {
 		}
 		else {
 			HeldLease held = ((LeaseHandle) this.lease.join()).lease();
-			this.bench.registry.session("a").keys.get("a").lose(held, cause, "a test");
+			this.bench.registry.session("a").keys.get("a").loseButKeepLock(held, cause, "a test");
 		}
 		assertThat(this.bench.events).contains("lost a 100 " + cause);
 		assertThat(this.bench.store.isQuiet()).isTrue();
