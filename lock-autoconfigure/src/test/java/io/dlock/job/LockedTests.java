@@ -56,13 +56,13 @@ class LockedTests extends MethodLockContract {
 			secondMayEnd.await();
 			return "second";
 		});
-		awaitWaiters(1);
+		awaitWaiters("work", 1);
 
 		this.context.patience = TIMEOUT;
 		CompletableFuture<Void> stopped = CompletableFuture.runAsync(this.context::stop);
 		firstMayEnd.countDown();
 		assertThat(first).succeedsWithin(TIMEOUT);
-		awaitWaiters(0);
+		awaitWaiters("work", 0);
 		assertThat(stopped).isNotDone();
 		secondMayEnd.countDown();
 		assertThat(second).succeedsWithin(TIMEOUT).isEqualTo("second");
@@ -80,7 +80,7 @@ class LockedTests extends MethodLockContract {
 			hasBegun.set(true);
 			return "second";
 		});
-		awaitWaiters(1);
+		awaitWaiters("work", 1);
 		this.context.stop();
 		assertThat(first).failsWithin(TIMEOUT);
 		assertThat(second).failsWithin(TIMEOUT);
@@ -103,7 +103,7 @@ class LockedTests extends MethodLockContract {
 			log.add("second");
 			return "second";
 		});
-		awaitWaiters(1);
+		awaitWaiters("work", 1);
 		assertThat(this.orders.ship(2)).isEqualTo("order:2");
 		mayEnd.countDown();
 		assertThat(first).succeedsWithin(TIMEOUT);
@@ -139,7 +139,7 @@ class LockedTests extends MethodLockContract {
 	void anInterruptEndsTheWait(Form form) {
 		this.context.locks.holdElsewhere("work");
 		CompletableFuture<String> result = form.callElsewhere(this.methods, () -> "done");
-		awaitWaiters(1);
+		awaitWaiters("work", 1);
 		result.cancel(true);
 		assertThat(result).failsWithin(TIMEOUT).withThrowableThat().withCauseInstanceOf(LockInterruptedException.class);
 	}
@@ -149,7 +149,7 @@ class LockedTests extends MethodLockContract {
 	void aShutdownEndsTheWait(Form form) {
 		this.context.locks.holdElsewhere("work");
 		CompletableFuture<String> result = form.callElsewhere(this.methods, Assertions::fail);
-		awaitWaiters(1);
+		awaitWaiters("work", 1);
 		((LeasingLockRegistry) this.context.locks.registry()).stop(Duration.ZERO, Duration.ofSeconds(1));
 		assertThat(result).failsWithin(TIMEOUT)
 			.withThrowableThat()
@@ -184,7 +184,7 @@ class LockedTests extends MethodLockContract {
 		CompletableFuture<Void> call = CompletableFuture.runAsync(() -> {
 			CompletableFuture<?> unused = this.severalKeys.given(work);
 		});
-		awaitWaiters(1);
+		awaitWaiters("b", 1);
 		this.context.locks.advance(Duration.ofMinutes(1));
 		other.close();
 		assertThat(call).succeedsWithin(TIMEOUT);
@@ -219,7 +219,7 @@ class LockedTests extends MethodLockContract {
 	void aLockThatIsLostWhileTheCallWaitsForTheNextIsAcquiredAgain(Form form) throws Exception {
 		Lease other = this.context.locks.registry().get("b").acquire();
 		CompletableFuture<String> result = form.callElsewhere(this.severalKeys, () -> "held: " + held());
-		awaitWaiters(1);
+		awaitWaiters("b", 1);
 		this.context.locks.expire("a");
 		other.close();
 		assertThat(result).succeedsWithin(TIMEOUT).isEqualTo("held: [a, b]");

@@ -215,7 +215,7 @@ abstract class MethodLockContract {
 			CompletableFuture<String> first = this.methods.given(work);
 			Runnable waiter = () -> this.context.locks.registry().get("work").call(() -> "done");
 			List<Future<?>> waiters = Stream.<Future<?>>generate(() -> pool.submit(waiter)).limit(3).toList();
-			awaitWaiters(3);
+			awaitWaiters("work", 3);
 			work.complete("done");
 			assertThat(first).succeedsWithin(TIMEOUT).isEqualTo("done");
 			assertThat(waiters).allSatisfy((waiting) -> assertThat(waiting).succeedsWithin(TIMEOUT));
@@ -241,11 +241,20 @@ abstract class MethodLockContract {
 		Awaitility.await().until(this::isHeld);
 	}
 
-	/** Waits until so many callers wait for the lock. */
-	void awaitWaiters(int count) {
+	/**
+	 * Waits until so many callers wait for a lock that is held. It names the lock,
+	 * because a caller also waits for a free one until the store has answered.
+	 */
+	void awaitWaiters(String key, int count) {
+		assertThat(this.context.isHeld(key) || count == 0).as("'%s' is held", key).isTrue();
 		LeasingLockRegistry registry = (LeasingLockRegistry) this.context.locks.registry();
 		Awaitility.await()
-			.until(() -> registry.describe(10).awaited().stream().mapToInt(AwaitedLock::waiters).sum() == count);
+			.until(() -> registry.describe(10)
+				.awaited()
+				.stream()
+				.filter((lock) -> lock.key().equals(key))
+				.mapToInt(AwaitedLock::waiters)
+				.sum() == count);
 	}
 
 	boolean isHeld() {

@@ -53,7 +53,7 @@ class SingletonJobTests extends MethodLockContract {
 	void aCallWaitsForTheLock(Form form) throws Exception {
 		Lease other = this.context.locks.registry().get("work").acquire();
 		CompletableFuture<String> result = form.callElsewhere(this.patient, () -> "done");
-		awaitWaiters(1);
+		awaitWaiters("work", 1);
 		other.close();
 		assertThat(result).succeedsWithin(TIMEOUT).isEqualTo("done");
 	}
