@@ -56,11 +56,18 @@ final class TestTimer implements Timer {
 		task.alarm.cancel(false);
 	}
 
-	/** Moves the time forward, and runs each task at its time on this thread. */
+	/**
+	 * Moves the time forward, and runs each task at its time on this thread. It waits for
+	 * an alarm that is running a task: a renewal has to plan the next one before the time
+	 * jumps, or the lease expires.
+	 */
 	void advance(long nanos) {
 		long until = nanoTime() + nanos;
-		for (Planned due = nextUntil(until); due != null; due = nextUntil(until)) {
-			due.task.run();
+		// Not on this: a task may wait for a key whose thread is in schedule().
+		synchronized (this.alarms) {
+			for (Planned due = nextUntil(until); due != null; due = nextUntil(until)) {
+				due.task.run();
+			}
 		}
 	}
 
