@@ -384,7 +384,7 @@
 							<soak>${soak}</soak>
 						</systemPropertyVariables>
 						<!-- To verify the classes of all libraries would take a tenth of the time. -->
-						<argLine>${jvm.args} -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xshare:off -javaagent:@{org.mockito:mockito-core:jar}</argLine>
+						<argLine>${jvm.args} -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:MetaspaceSize=256m -Xshare:off -javaagent:@{org.mockito:mockito-core:jar}</argLine>
 					</configuration>
 				</plugin>
 				<plugin>

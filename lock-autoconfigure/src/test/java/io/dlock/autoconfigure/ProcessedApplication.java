@@ -15,6 +15,8 @@ import javax.tools.JavaFileObject;
 import javax.tools.StandardJavaFileManager;
 import javax.tools.ToolProvider;
 
+import io.dlock.testing.TestApplicationProcess;
+
 import org.springframework.boot.SpringApplicationAotProcessor;
 import org.springframework.context.aot.AbstractAotProcessor;
 
@@ -68,9 +70,10 @@ final class ProcessedApplication {
 	 * Runs the application in a process of its own and returns the lines of its output.
 	 */
 	List<String> run(String... args) throws IOException, InterruptedException {
-		List<String> command = new ArrayList<>(
-				List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-Dspring.aot.enabled=true",
-						"-XX:TieredStopAtLevel=1", "-cp", classPath(), this.application.getName()));
+		List<String> command = new ArrayList<>(List
+			.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-Dspring.aot.enabled=true"));
+		command.addAll(TestApplicationProcess.QUICK_START);
+		command.addAll(List.of("-cp", classPath(), this.application.getName()));
 		command.addAll(List.of(args));
 		Path output = this.folder.resolve("output");
 		Process process = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(output.toFile()).start();

@@ -8,6 +8,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -60,6 +61,9 @@ public final class TestApplication implements AutoCloseable {
 
 	private final ScheduledFuture<?> observation;
 
+	/** Has a permit if dlock has published an event since the observer last looked. */
+	private final Semaphore published = new Semaphore(0);
+
 	/**
 	 * Starts an application.
 	 * @param name its name in the journal, and the start of its instance id
@@ -95,7 +99,8 @@ public final class TestApplication implements AutoCloseable {
 		SeededBug bug = context.getEnvironment().getProperty("bug", SeededBug.class);
 		context.getBeanFactory().registerSingleton("node", this);
 		context.getBeanFactory()
-			.registerSingleton("watch", new WatchingListener(this.name, System::nanoTime, this.journal));
+			.registerSingleton("watch", new WatchingListener(this.name, System::nanoTime,
+					this.journal.andThen((entry) -> this.published.release())));
 		context.getBeanFactory().addBeanPostProcessor(new BeanPostProcessor() {
 
 			@Override
@@ -109,12 +114,27 @@ public final class TestApplication implements AutoCloseable {
 
 	/** What is held before a moment and valid after it was valid at that moment. */
 	private void observeLeases() {
+		this.published.drainPermits();
 		var held = List.copyOf(locks().leases());
 		long now = System.nanoTime();
 		for (Lease lease : held) {
 			if (lease.isValid()) {
 				this.journal.accept(new HistoryEntry.StillValid(this.name, lease.key(), lease.fencingToken(), now));
 			}
+		}
+		if (held.isEmpty()) {
+			awaitEvent();
+		}
+	}
+
+	/** To look all the time would take 3 % of a processor for each idle application. */
+	private void awaitEvent() {
+		try {
+			// Not for ever: a test may block the listeners.
+			this.published.tryAcquire(50, TimeUnit.MILLISECONDS);
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt(); // The application is closed.
 		}
 	}
 

@@ -29,6 +29,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TestApplicationProcess implements AutoCloseable {
 
+	/** Tests start about a hundred JVMs. These options let each of them start sooner. */
+	public static final List<String> QUICK_START = List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
+			"-XX:MetaspaceSize=256m", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
+			"-Dspring.backgroundpreinitializer.ignore=true");
+
 	private static final int PATIENCE_SECONDS = 120;
 
 	private final String name;
@@ -53,9 +58,9 @@ public final class TestApplicationProcess implements AutoCloseable {
 		this.journal = journal;
 		List<String> command = new ArrayList<>(
 				List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-Xmx128m",
-						"-XX:+UseSerialGC", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
-						"-XX:TieredStopAtLevel=1", "-XX:+ExitOnOutOfMemoryError", "-XX:+IgnoreUnrecognizedVMOptions",
+						"-XX:+ExitOnOutOfMemoryError", "-XX:+IgnoreUnrecognizedVMOptions",
 						"--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow"));
+		command.addAll(QUICK_START);
 		command.addAll(options);
 		command.addAll(
 				List.of("-cp", System.getProperty("java.class.path"), TestApplicationProcess.class.getName(), name));

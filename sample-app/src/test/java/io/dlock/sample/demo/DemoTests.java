@@ -45,7 +45,8 @@ class DemoTests {
 		Browser.setColorScheme(browser, "light");
 		Path output = folder.resolve("output");
 		ProcessBuilder builder = new ProcessBuilder(Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-				"-XX:TieredStopAtLevel=1", DemoLauncher.class.getName());
+				"-XX:TieredStopAtLevel=1", "-XX:MetaspaceSize=256m", "-XX:+UnlockDiagnosticVMOptions",
+				"-XX:-BytecodeVerificationRemote", DemoLauncher.class.getName());
 		builder.environment().put("CLASSPATH", System.getProperty("java.class.path"));
 		launcher = builder.redirectErrorStream(true).redirectOutput(output.toFile()).start();
 		await().atMost(Duration.ofMinutes(2)).until(() -> Files.readString(output).contains("Ctrl-C"));
