@@ -145,6 +145,7 @@ class CodedJobTests extends SeveralInstances {
 		TestApplication node = start(Duration.ZERO, Jobs.class, RetryTask.class);
 		awaitRuns("retry", 2);
 		await().until(() -> this.runs.of("retry").size() == 2);
+		await("the run has ended").until(() -> node.locks().holder("retry").isEmpty());
 		int calls = node.bean(RetryTask.class).calls.get();
 		assertThat(node.bean(JobOverview.class).start("retry", "ann")).isPresent();
 		awaitRuns("retry", 3);

@@ -269,6 +269,7 @@ class JobClaimsTests {
 		assertThat(output).doesNotContain("were late");
 		verify(this.one.scheduler, never()).schedule(any(Runnable.class), any(Trigger.class));
 
+		Awaitility.await("the claim is given back").until(() -> this.one.registry.holder("job").isEmpty());
 		assertThat(this.one.claim(null)).isEmpty();
 		this.one.claims.logLate();
 		assertThat(output).containsOnlyOnce("These jobs were late, because the locks were unavailable: job");
@@ -487,8 +488,7 @@ class JobClaimsTests {
 	}
 
 	private static void end(ScheduledRun run) {
-		run.end(State.SUCCESS, "");
-		CompletableFuture<Void> unused = run.lease().releaseAsync();
+		end(run, State.SUCCESS);
 	}
 
 	private static final class Instance extends ForwardingStore {
