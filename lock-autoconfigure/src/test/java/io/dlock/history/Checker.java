@@ -282,7 +282,8 @@ public final class Checker {
 		return byNode.values().stream().flatMap((vitals) -> {
 			HistoryEntry.ResourceUse first = vitals.get(0);
 			HistoryEntry.ResourceUse last = vitals.get(vitals.size() - 1);
-			boolean flat = last.threads() <= first.threads() + MORE_THREADS && last.heap() <= first.heap() + MORE_HEAP;
+			boolean flat = last.threads().size() <= first.threads().size() + MORE_THREADS
+					&& last.heap() <= first.heap() + MORE_HEAP;
 			return flat ? Stream.empty() : Stream.of(new Violation(Rule.RESOURCE_USE, first + " has become " + last));
 		});
 	}

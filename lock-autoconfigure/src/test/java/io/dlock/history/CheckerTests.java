@@ -2,6 +2,7 @@ package io.dlock.history;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -90,8 +91,8 @@ class CheckerTests {
 					words[4].equals("TIMED_OUT") ? at("200") : Long.MAX_VALUE, HistoryEntry.Why.valueOf(words[4])));
 			case "fault" -> this.entries.add(new HistoryEntry.Fault("some", "", at(words[1]), at(words[2])));
 			case "leftover" -> this.entries.add(new HistoryEntry.Leftover("dlock:{key}", at(words[1])));
-			case "threads" -> this.entries
-				.add(new HistoryEntry.ResourceUse(node, at(words[2]), Integer.parseInt(words[3]), 10_000_000));
+			case "threads" -> this.entries.add(new HistoryEntry.ResourceUse(node, at(words[2]),
+					Collections.nCopies(Integer.parseInt(words[3]), "thread"), 10_000_000));
 			default -> this.entries.add(new HistoryEntry.Event(node, "key", Long.parseLong(words[2]),
 					HistoryEntry.What.valueOf(words[0]), "", at(words[3])));
 		}

@@ -1,6 +1,7 @@
 package io.dlock.history;
 
 import java.io.Serializable;
+import java.util.List;
 
 /**
  * Something that a node or the test recorded. Times are nanoseconds of a monotonic clock
@@ -68,8 +69,8 @@ public sealed interface HistoryEntry extends Serializable {
 	record Ran(String node, String job, long scheduledTime) implements HistoryEntry {
 	}
 
-	/** How many threads a node has, and how many bytes after a garbage collection. */
-	record ResourceUse(String node, long at, int threads, long heap) implements HistoryEntry {
+	/** The threads of a node, and how many bytes after a garbage collection. */
+	record ResourceUse(String node, long at, List<String> threads, long heap) implements HistoryEntry {
 	}
 
 	/** Something that must never happen. */

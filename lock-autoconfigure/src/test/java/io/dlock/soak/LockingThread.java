@@ -93,10 +93,27 @@ final class LockingThread implements Runnable {
 	static boolean measure(TestApplication node) {
 		System.gc();
 		node.journal()
-			.accept(new HistoryEntry.ResourceUse(node.name(), System.nanoTime(),
-					ManagementFactory.getThreadMXBean().getThreadCount(),
+			.accept(new HistoryEntry.ResourceUse(node.name(), System.nanoTime(), busyThreads(),
 					ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed()));
 		return true;
+	}
+
+	/**
+	 * Leaves out the idle threads for events. A burst of events starts any number of
+	 * them, and they end after five seconds. One that hangs in its task is counted.
+	 */
+	private static List<String> busyThreads() {
+		return Thread.getAllStackTraces()
+			.entrySet()
+			.stream()
+			.filter((thread) -> !thread.getKey().getName().startsWith("dlock-events") || !isIdle(thread.getValue()))
+			.map((thread) -> thread.getKey().getName())
+			.sorted()
+			.toList();
+	}
+
+	private static boolean isIdle(StackTraceElement[] stack) {
+		return Arrays.stream(stack).anyMatch((frame) -> frame.getMethodName().equals("getTask"));
 	}
 
 	@Override

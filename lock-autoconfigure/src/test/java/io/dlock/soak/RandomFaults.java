@@ -25,6 +25,7 @@ import io.dlock.history.RecordedLease;
 import io.dlock.history.Violation;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
+import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplicationProcess;
 import io.dlock.testing.TestApplications;
 import org.awaitility.Awaitility;
@@ -98,6 +99,9 @@ final class RandomFaults {
 		for (int i = 0; i < NODES; i++) {
 			startNode();
 		}
+		// A node is measured when it has worked for a while, because pools start on
+		// demand.
+		this.nodes.forEach((node) -> node.call(TestApplication::name));
 		TestApplications.pass(TTL);
 		this.nodes.forEach((node) -> node.call(LockingThread::measure));
 		Deque<Fault> first = new ArrayDeque<>(faults);
