@@ -36,6 +36,8 @@ public final class TestApplicationProcess implements AutoCloseable {
 
 	private static final int PATIENCE_SECONDS = 120;
 
+	private static final AtomicInteger entriesWritten = new AtomicInteger();
+
 	private final String name;
 
 	private final Consumer<HistoryEntry> journal;
@@ -183,12 +185,18 @@ public final class TestApplicationProcess implements AutoCloseable {
 		return "process " + this.name;
 	}
 
-	/** Sends one object. Regular resets keep the stream from remembering all of them. */
+	/**
+	 * Sends one object. A reset keeps the stream from remembering it, but then its
+	 * classes are described again. So the many entries of the journal, which never
+	 * change, share one.
+	 */
 	private static void write(ObjectOutputStream out, Serializable message) throws IOException {
 		synchronized (out) {
 			out.writeObject(message);
 			out.flush();
-			out.reset();
+			if (!(message instanceof HistoryEntry) || entriesWritten.incrementAndGet() % 200 == 0) {
+				out.reset();
+			}
 		}
 	}
 
