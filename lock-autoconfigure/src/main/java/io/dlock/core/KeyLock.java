@@ -278,9 +278,8 @@ final class KeyLock {
 		asked.isUnanswered = false;
 		asked.mayBeStored |= !(answer instanceof AcquireAnswer.Held) && !(failure instanceof NotSentException);
 		if (asked != this.request) {
-			// It was released while this answer was on its way. On another connection,
-			// that
-			// release may have overtaken the request, so it is sent again.
+			// It was released while this answer was on its way. That release may have
+			// overtaken the request on another connection, so it is sent again.
 			giveBack(asked, null);
 			return;
 		}
