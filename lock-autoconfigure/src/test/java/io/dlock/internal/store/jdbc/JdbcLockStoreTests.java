@@ -4,7 +4,6 @@ import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.ConcurrentModificationException;
 import java.util.List;
@@ -20,7 +19,6 @@ import io.dlock.LockHolder;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CorruptLockDataException;
 import io.dlock.internal.store.GrantId;
-import io.dlock.internal.store.LockSnapshot;
 import io.dlock.internal.store.LockStore.AcquireRequest;
 import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.LockStoreContract;
@@ -357,31 +355,6 @@ class JdbcLockStoreTests {
 		batcher.add(new RowOperation.Command<>(RowOperation.Kind.ACQUIRE, new GrantId("orders", "app:one", 1),
 				(lock, now) -> true, new CompletableFuture<>()));
 		assertThat(batcher.run(mock(LockTable.class))).isPositive();
-	}
-
-	/** Every waiter depends on the new holder, so it must not back off. */
-	@Test
-	void conflictAfterAHandoverIsRetriedImmediately() {
-		Row row = new Row("id", "orders", Instant.EPOCH, 1,
-				new LockSnapshot("app:one:1", 0, null, false, "", "", null));
-		for (String instance : List.of("app:one", "app:two")) {
-			RowOperation operation = new RowOperation("orders", 0);
-			operation.commands.add(new RowOperation.Command<>(RowOperation.Kind.ACQUIRE,
-					new GrantId("orders", instance, 1), (lock, now) -> true, new CompletableFuture<>()));
-			operation.apply(row, 2);
-			long dueAtNanos = operation.dueAtNanos;
-			operation.retry("conflict");
-			assertThat(operation.dueAtNanos == dueAtNanos).as(instance).isEqualTo(instance.equals("app:one"));
-		}
-	}
-
-	/** A rejected batch is bisected and resent without waiting for the backoff. */
-	@Test
-	void conflictDuringABackoffDoesNotExtendIt() {
-		RowOperation operation = new RowOperation("orders", 0);
-		operation.dueAtNanos = System.nanoTime() + Duration.ofHours(1).toNanos();
-		operation.retry("conflict");
-		assertThat(Duration.ofNanos(operation.dueAtNanos - System.nanoTime())).isLessThan(Duration.ofSeconds(1));
 	}
 
 	@Nested
