@@ -71,8 +71,7 @@ public final class History {
 				// After a process pause, the event can be later than the loss.
 				long at = Math.min(event.at(), lastSeenValid.getOrDefault(lease, event.at()));
 				// If the holder never saw the lease valid, the pause may have preceded
-				// the
-				// event, so only the grant shows when the lease was requested.
+				// the event, so only the grant shows when the lease was requested.
 				long requestedAt = lastSeenValid.containsKey(lease) ? at
 						: Math.min(at, grantRequestedAt(lease, grants));
 				begins.add(new HistoryEntry.Obtained(event.node(), event.key(), event.token(), requestedAt, at));

@@ -127,10 +127,9 @@ final class OutageTracker {
 			return;
 		}
 		// The first closing brace ends the Redis hash tag, so the probe reaches the
-		// server
-		// of the key, and the instance ID keeps it uncontended. All attempts share one
-		// grant ID. Otherwise a grant that replicas did not confirm would make the next
-		// attempt respond "held", and end the outage.
+		// server of the key, and the instance ID keeps it uncontended. All attempts
+		// share one grant ID. Otherwise a grant that replicas did not confirm would make
+		// the next attempt respond "held", and end the outage.
 		GrantId probeId = this.session.nextGrantId(key + "}" + this.session.instanceId + PROBE_SUFFIX);
 		this.session.timer.schedule(0, () -> probe(server, outage, probeId, startedAt));
 	}

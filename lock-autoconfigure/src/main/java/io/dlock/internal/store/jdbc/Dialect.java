@@ -57,8 +57,7 @@ enum Dialect {
 	String initializeSession(String instanceId, Connection connection) throws SQLException {
 		if (this == MYSQL) {
 			// The driver's cached auto-commit state can be wrong. The timeouts are for
-			// row
-			// locks (MySQL raises 0 to 1 s) and for table locks.
+			// row locks (MySQL raises 0 to 1 s) and for table locks.
 			connection.createStatement()
 				.execute("SET autocommit = 1, innodb_lock_wait_timeout = 0, lock_wait_timeout = 1");
 			return " /* dlock " + instanceId.replaceAll("[^\\w.:-]", "") + " */";
