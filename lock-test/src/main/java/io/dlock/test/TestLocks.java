@@ -133,7 +133,7 @@ public final class TestLocks implements AutoCloseable {
 	 * and leases are not renewed.
 	 * @param available {@code false} to start the outage, {@code true} to end it
 	 */
-	public void setAvailable(boolean available) {
+	public void setStoreAvailable(boolean available) {
 		this.locks.setAvailable(available);
 	}
 

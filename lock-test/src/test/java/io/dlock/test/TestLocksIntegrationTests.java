@@ -58,7 +58,7 @@ class TestLocksIntegrationTests {
 		assertThat(this.registry.obtain("local").tryAcquire()).isPresent();
 		assertThat(this.registry.holder("remote")).isEmpty();
 		this.locks.holdElsewhere("remote");
-		this.locks.setAvailable(false);
+		this.locks.setStoreAvailable(false);
 	}
 
 	@RepeatedTest(2)

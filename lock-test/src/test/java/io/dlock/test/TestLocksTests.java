@@ -106,7 +106,7 @@ class TestLocksTests {
 
 	@Test
 	void outageLastsUntilReset() {
-		this.locks.setAvailable(false);
+		this.locks.setStoreAvailable(false);
 		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(this.lock::tryAcquire);
 		this.locks.reset();
 		assertThat(this.lock.tryAcquire()).isPresent();

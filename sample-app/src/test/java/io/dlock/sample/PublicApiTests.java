@@ -139,11 +139,11 @@ class PublicApiTests {
 	@Test
 	void failuresAreReportedAsLockExceptions() {
 		DistributedLock lock = this.locks.obtain("order:43");
-		this.testLocks.setAvailable(false);
+		this.testLocks.setStoreAvailable(false);
 		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(lock::tryLock);
 		assertThat(this.events.await(LockFailedEvent.class, "order:43").getReason())
 			.isEqualTo(FailureReason.STORE_UNAVAILABLE);
-		this.testLocks.setAvailable(true);
+		this.testLocks.setStoreAvailable(true);
 		Thread.currentThread().interrupt();
 		assertThatExceptionOfType(LockException.class).isThrownBy(() -> lock.call(() -> "never"))
 			.isInstanceOf(LockInterruptedException.class);
