@@ -50,17 +50,23 @@ import org.jspecify.annotations.Nullable;
  * {@link StaleLockException}. Use {@link LockOptions#withUntilCommit(boolean)} to opt
  * out.
  * <p>
+ * That check is local, so a process can still pause between the check and the commit.
+ * <em>Fencing</em> closes this gap by verifying the lease within the transaction. It is
+ * automatic for the database of the JDBC store, and {@code dlock.fence.table} enables it
+ * for other databases.
+ * <p>
  * To break deadlocks with database locks, a wait without a timeout inside a transaction
  * ends with a {@link LockTimeoutException} after three TTLs. Outside a transaction, such
  * a wait is unlimited.
  *
  * <h2>Store outages and shutdown</h2>
  * <p>
- * An outage is never reported as a lock that is held. Every method that acquires the lock
- * throws {@link LockStoreUnavailableException} once the store has been unavailable for
- * one TTL. A method with a timeout, or one that does not wait, throws it earlier: when
- * both its timeout and {@code dlock.command-timeout} have elapsed. If the application
- * context is stopped or closed, the methods throw {@link LockRegistryClosedException}.
+ * An outage is never mistaken for a lock that is held. Every method that acquires the
+ * lock throws {@link LockStoreUnavailableException} once the store has been unavailable
+ * for one TTL. A method with a timeout, or one that does not wait, throws it earlier:
+ * when both its timeout and {@code dlock.command-timeout} have elapsed. A failure that
+ * retries cannot fix is thrown immediately. If the application context is stopped or
+ * closed, the methods throw {@link LockRegistryClosedException}.
  * <p>
  * Implementations are thread-safe. Two locks are equal if they have the same key and
  * belong to the same registry.
@@ -80,6 +86,7 @@ public interface DistributedLock extends Lock {
 	 * Acquires the lock for the current thread, waiting uninterruptibly if necessary.
 	 * @throws LockTimeoutException if the thread is in a transaction and has waited for
 	 * three TTLs
+	 * @throws LockLostException if the current thread owns the lock and has lost it
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -91,6 +98,7 @@ public interface DistributedLock extends Lock {
 	 * @throws InterruptedException if the thread is interrupted before or while waiting
 	 * @throws LockTimeoutException if the thread is in a transaction and has waited for
 	 * three TTLs
+	 * @throws LockLostException if the current thread owns the lock and has lost it
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -101,6 +109,7 @@ public interface DistributedLock extends Lock {
 	 * Acquires the lock for the current thread if it is free and has no waiters. The
 	 * method blocks only until the store has responded.
 	 * @return {@code true} if the lock was acquired
+	 * @throws LockLostException if the current thread owns the lock and has lost it
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -113,6 +122,7 @@ public interface DistributedLock extends Lock {
 	 * @param unit the unit of {@code time}
 	 * @return {@code true} if the lock was acquired, {@code false} if the time elapsed
 	 * @throws InterruptedException if the thread is interrupted before or while waiting
+	 * @throws LockLostException if the current thread owns the lock and has lost it
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -152,6 +162,7 @@ public interface DistributedLock extends Lock {
 	 * @throws InterruptedException if the thread is interrupted before or while waiting
 	 * @throws LockTimeoutException if the thread is in a transaction and has waited for
 	 * three TTLs
+	 * @throws LockLostException if the current thread owns the lock and has lost it
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -162,6 +173,7 @@ public interface DistributedLock extends Lock {
 	 * only until the store has responded.
 	 * @return the lease, which the caller must close, or an empty {@code Optional} if the
 	 * lock is held
+	 * @throws LockLostException if the current thread owns the lock and has lost it
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -173,14 +185,19 @@ public interface DistributedLock extends Lock {
 	 * @return the lease, which the caller must close, or an empty {@code Optional} if the
 	 * timeout elapsed
 	 * @throws InterruptedException if the thread is interrupted before or while waiting
+	 * @throws LockLostException if the current thread owns the lock and has lost it
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
 	Optional<Lease> tryAcquire(Duration timeout) throws InterruptedException;
 
 	/**
-	 * Non-blocking variant of {@link #acquire()}. Cancelling the returned future ends the
-	 * wait. If it is too late to cancel, the caller must release the lease: <pre>
+	 * Non-blocking variant of {@link #acquire()}. The future completes on one of dlock's
+	 * event threads, where dependent stages may block. The lease does not join the
+	 * caller's transaction unless it is used or released within that transaction.
+	 * <p>
+	 * Cancelling the returned future ends the wait. If it is too late to cancel, the
+	 * caller must release the lease: <pre>
 	 * if (!future.cancel(true)) {
 	 *     future.thenAccept(Lease::releaseAsync);
 	 * }

@@ -30,7 +30,7 @@ public enum FailureReason {
 	STORE_UNAVAILABLE,
 
 	/**
-	 * The application was shutting down.
+	 * The application context was stopped or closed.
 	 */
 	REGISTRY_CLOSED
 

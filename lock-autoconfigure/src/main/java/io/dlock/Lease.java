@@ -47,7 +47,8 @@ public interface Lease extends AutoCloseable {
 	long fencingToken();
 
 	/**
-	 * Returns whether the lock is still held. An invalid lease never becomes valid again.
+	 * Returns whether this lease still holds the lock. An invalid lease never becomes
+	 * valid again.
 	 * @return {@code true} if the lease has been neither released nor lost
 	 */
 	boolean isValid();
@@ -102,10 +103,12 @@ public interface Lease extends AutoCloseable {
 	void onLost(Consumer<LossReason> listener);
 
 	/**
-	 * Reports that a resource has rejected this lease's fencing token because it has seen
-	 * a greater one. The lease is lost with {@link LossReason#TAKEN_OVER}, and later
-	 * leases of this instance receive tokens that are greater than the reported one.
-	 * @param greaterToken the token that the resource has seen
+	 * Reports that this lease's fencing token is stale, because a resource has seen a
+	 * greater one and rejected it. The lease is lost with {@link LossReason#TAKEN_OVER},
+	 * and later leases of this instance receive tokens that are greater than the reported
+	 * one.
+	 * @param greaterToken the greater token that the resource has seen, not the token of
+	 * this lease
 	 * @throws IllegalArgumentException if the token is too large to have been issued by
 	 * dlock (2<sup>52</sup> or more)
 	 */
@@ -118,7 +121,8 @@ public interface Lease extends AutoCloseable {
 	 * lost.
 	 * <p>
 	 * If the lease was acquired or is closed inside a transaction, the lock is held until
-	 * that transaction completes.
+	 * that transaction completes. A lock that was acquired reentrantly is held until all
+	 * of its holds have been released.
 	 * @see LockOptions#withUntilCommit(boolean)
 	 */
 	@Override

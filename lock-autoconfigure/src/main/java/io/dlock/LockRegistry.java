@@ -59,6 +59,8 @@ public interface LockRegistry {
 	 * @throws InterruptedException if the thread is interrupted before or while waiting
 	 * @throws IllegalArgumentException if a key is invalid
 	 * @throws LockTimeoutException if the timeout elapses
+	 * @throws LockLostException if the current thread owns one of the locks and has lost
+	 * it
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */

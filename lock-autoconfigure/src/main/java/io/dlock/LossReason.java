@@ -19,8 +19,9 @@ public enum LossReason {
 	EXPIRED,
 
 	/**
-	 * The store records a different holder, its value was overwritten, or a resource has
-	 * seen a {@linkplain Lease#reportStaleToken(long) greater fencing token}.
+	 * The store records a different holder, the stored value was overwritten, or a
+	 * resource has seen a {@linkplain Lease#reportStaleToken(long) greater fencing
+	 * token}.
 	 */
 	TAKEN_OVER,
 
@@ -42,7 +43,8 @@ public enum LossReason {
 	REVOKED,
 
 	/**
-	 * The application shut down, and the work did not finish within the grace period.
+	 * The application shut down, and the work did not finish within
+	 * {@code spring.lifecycle.timeout-per-shutdown-phase}.
 	 */
 	SHUTDOWN
 

@@ -3,8 +3,8 @@ package io.dlock;
 /**
  * Thrown by a {@link io.dlock.annotation.SingletonJob @SingletonJob} method to indicate a
  * permanent failure. The execution fails immediately and is not retried, regardless of
- * the job's retry settings. The same applies if it is the cause of the exception that the
- * job throws. Later scheduled executions are not affected.
+ * the job's retry settings. The same applies if it is in the cause chain of the exception
+ * that the job throws. Later scheduled executions are not affected.
  *
  * @since 0.1.0
  */

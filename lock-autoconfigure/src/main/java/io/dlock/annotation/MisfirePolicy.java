@@ -22,8 +22,9 @@ public enum MisfirePolicy {
 	SKIP,
 
 	/**
-	 * Runs the job once, for the latest missed time, as soon as an instance is ready. A
-	 * time that passed during an execution that then failed also counts as missed.
+	 * Runs the job once, for the latest missed time, as soon as an instance is ready. If
+	 * an execution fails, the scheduled times that passed while it was running also count
+	 * as missed.
 	 */
 	RUN_ONCE
 

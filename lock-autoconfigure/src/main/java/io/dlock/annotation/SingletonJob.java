@@ -29,13 +29,14 @@ import org.springframework.core.annotation.AliasFor;
  *
  * <h2>Direct calls</h2>
  * <p>
- * A call that has arguments, or that does not originate from a {@code @Scheduled} method
- * or a {@code ScheduledTaskRegistrar} task, runs whenever the lock is free. Otherwise it
- * is skipped: a {@link io.dlock.event.LockFailedEvent} is published, and the call returns
- * {@code null}, an empty {@link java.util.Optional} or a future completed with
- * {@code null}. If the store is unavailable, the call throws a
- * {@link io.dlock.LockStoreUnavailableException}. For calls that must not be skipped,
- * such as those of a message listener, use {@link WithLock}.
+ * A call is <em>direct</em> if it has arguments, or if it does not originate from a
+ * {@code @Scheduled} method or a {@code ScheduledTaskRegistrar} task. It runs whenever
+ * the lock is free. If the lock is held, the call is skipped: a
+ * {@link io.dlock.event.LockFailedEvent} is published, and the call returns {@code null},
+ * an empty {@link java.util.Optional} or a future completed with {@code null}. If the
+ * store is unavailable, the call throws a {@link io.dlock.LockStoreUnavailableException}.
+ * For calls that must not be skipped, such as those of a message listener, use
+ * {@link WithLock}.
  *
  * <h2>Lock lifetime</h2>
  * <p>
@@ -53,8 +54,9 @@ import org.springframework.core.annotation.AliasFor;
  * The lock is applied by a proxy, so self-invocation bypasses it. Startup fails if the
  * method is private, static, final or a Kotlin suspending function, if it has a
  * {@link io.dlock.Lease} or {@link io.dlock.LeaseGroup} parameter or a second lock
- * annotation, or if it returns a primitive or a type whose work continues after the call,
- * such as {@code Mono}.
+ * annotation, or if it returns a primitive other than {@code void} or a type whose work
+ * continues after the call, such as {@code Mono}. A scheduled job cannot be
+ * {@code @Retryable}: use {@link #maxRetries()} instead.
  * <p>
  * Durations require a unit, as in {@code 30s}, {@code 5m} or {@code PT30S}. The name, the
  * key and durations support <code>${…}</code> placeholders. This annotation can be used
@@ -112,9 +114,9 @@ public @interface SingletonJob {
 
 	/**
 	 * The minimum time for which the lock is held, even if the job completes earlier. It
-	 * does not apply to an execution that was interrupted or is about to be retried. A
-	 * scheduled execution runs only once without this setting, which is meant for direct
-	 * calls, such as those of a third-party scheduler.
+	 * does not apply to an execution that was interrupted or is about to be retried. This
+	 * setting is meant for direct calls, such as those of a third-party scheduler.
+	 * Scheduled executions do not need it in order to run only once.
 	 * @return the minimum hold time
 	 */
 	String minHold() default "0s";
@@ -156,7 +158,8 @@ public @interface SingletonJob {
 	/**
 	 * The fixed delay between a failure and its retry, at most 365 days. After a crash,
 	 * it is measured from when the lock was found to have expired. A retry that would not
-	 * start before the next scheduled execution is dropped.
+	 * start before the next scheduled execution is dropped. Startup fails if a delay is
+	 * set without {@link #maxRetries()} or {@link #maxRetriesString()}.
 	 * <p>
 	 * By default, the delay is 10 seconds, then 1 minute, then 10 minutes, but at most a
 	 * tenth of the schedule's period.

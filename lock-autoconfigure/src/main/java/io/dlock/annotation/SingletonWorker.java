@@ -22,13 +22,13 @@ import org.springframework.core.annotation.AliasFor;
  * Once the application is ready, each instance competes for the worker's lock, and the
  * holder invokes the method on a dedicated thread. If the method returns, it is invoked
  * again after one second. If it throws an exception, the lock is released so that another
- * instance can take over. {@link io.dlock.context.CurrentLock} provides access to the
- * lease.
+ * instance can take over, and this instance competes again after a backoff of up to one
+ * minute. {@link io.dlock.context.CurrentLock} provides access to the lease.
  * <p>
  * <strong>The method must return when its thread is interrupted.</strong> The thread is
  * interrupted when the lock is lost or the application shuts down, and again every ten
- * seconds. The instance does not compete for the lock again until the method has
- * returned.
+ * seconds for as long as the method keeps running. The instance does not compete for the
+ * lock again until the method has returned.
  * <p>
  * The method must have no parameters and return {@code void}. It cannot be
  * {@code @Transactional}, {@code @Scheduled} or {@code @Async}, but it may call

@@ -32,15 +32,17 @@ import org.springframework.core.annotation.AliasFor;
  * <p>
  * If the lock is lost, the method's thread is interrupted or its future fails. The caller
  * receives a {@link io.dlock.LockLostException} even if the method returns normally. If
- * fencing has rejected the method's transaction, the caller receives a
- * {@link io.dlock.StaleLockException} and can retry the call.
+ * the method's transaction is rolled back because of the loss, the caller receives a
+ * {@link io.dlock.StaleLockException} instead and can retry the call.
  *
  * <h2>Acquisition failures</h2>
  * <p>
  * The method is not invoked if the lock cannot be acquired. The call then throws a
  * {@link io.dlock.LockTimeoutException} if the {@link #waitTimeout()} has elapsed, a
- * {@link io.dlock.LockStoreUnavailableException} if the store is unavailable, or a
- * {@link io.dlock.LockInterruptedException} if the waiting thread was interrupted.
+ * {@link io.dlock.LockStoreUnavailableException} if the store is unavailable, a
+ * {@link io.dlock.LockInterruptedException} if the waiting thread was interrupted, or a
+ * {@link io.dlock.LockRegistryClosedException} if the application context is stopped or
+ * closed. A method that returns a future also waits and throws on the calling thread.
  *
  * <h2>Restrictions</h2>
  * <p>
@@ -101,7 +103,9 @@ public @interface WithLock {
 
 	/**
 	 * Whether to keep the lock until the caller's transaction, if any, has completed.
-	 * Disable this for a lock that protects something other than the database.
+	 * Disable this for a lock that protects something other than the database. The
+	 * attribute has no effect if the method returns a future or runs outside the caller's
+	 * transaction, as with {@code REQUIRES_NEW}.
 	 * @return whether the lock is held until the caller's transaction completes
 	 */
 	boolean untilCommit() default true;

@@ -22,6 +22,9 @@ import org.springframework.util.StringUtils;
 /**
  * Configuration properties for dlock. An empty string is treated as unset, so that a
  * placeholder can have an empty default.
+ * <p>
+ * As in Spring Boot, the properties are public API, but the constructors and accessors of
+ * this type are not meant to be called by applications.
  *
  * @param store Type of store that holds the locks. Auto-detected from the starter by
  * default.

@@ -121,7 +121,9 @@ public final class TestLocks implements AutoCloseable {
 	 * @param attempt the number of the attempt, starting at 1
 	 * @param job the code to run
 	 * @throws E if the job fails
-	 * @throws IllegalStateException if the lock {@code "job"} is not available
+	 * @throws IllegalStateException if the lock {@code "job"} is held
+	 * @throws io.dlock.LockLostException if the lease was lost before the job returned
+	 * @throws io.dlock.LockStoreUnavailableException during a simulated outage
 	 */
 	public <E extends Exception> void runJob(Instant scheduledTime, int attempt, LockedRunnable<E> job) throws E {
 		this.locks.runJob(scheduledTime, attempt, job);
