@@ -258,7 +258,7 @@
 						<version>3.12.0</version>
 						<configuration>
 							<doclint>all</doclint>
-							<!-- The properties in this package are documented by the configuration metadata. -->
+							<!-- Doclint would require the compact constructors in DlockProperties to repeat every @param. -->
 							<additionalOptions>-Xdoclint/package:-io.dlock.autoconfigure</additionalOptions>
 							<!-- The Javadoc of the other modules is not published under the project URL. -->
 							<detectOfflineLinks>false</detectOfflineLinks>
