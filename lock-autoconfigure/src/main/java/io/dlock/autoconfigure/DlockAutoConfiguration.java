@@ -54,8 +54,8 @@ import org.springframework.util.StringUtils;
  * @since 0.1.0
  */
 @AutoConfiguration
-@AutoConfigureOrder(Ordered.LOWEST_PRECEDENCE) // JobConfiguration must see the final
-												// scheduler.
+// Last, because JobConfiguration must see the final scheduler.
+@AutoConfigureOrder(Ordered.LOWEST_PRECEDENCE)
 @EnableConfigurationProperties(DlockProperties.class)
 @Import({ DlockAutoConfiguration.StoreSelector.class, JobConfiguration.class, TransactionConfiguration.class,
 		FenceConfiguration.class })

@@ -204,8 +204,8 @@ final class UnpooledDataSource extends DelegatingDataSource implements Reconfigu
 			return created;
 		}
 		String url = String.valueOf(find(settings, "jdbcUrl", "url", "URL"));
-		properties.put("connectionAttributes", "program_name:dlock"); // Labels MySQL
-																		// sessions.
+		// Labels MySQL sessions.
+		properties.put("connectionAttributes", "program_name:dlock");
 		properties.putIfAbsent("socketTimeout", socketTimeout(url));
 		if (find(settings, "driver") instanceof Driver configured) {
 			return new SimpleDriverDataSource(configured, url, properties);

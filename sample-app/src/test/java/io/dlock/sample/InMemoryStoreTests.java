@@ -55,8 +55,8 @@ class InMemoryStoreTests {
 	@Test
 	void payWhenAccountIsLockedElsewhereTimesOut(@Autowired PaymentService payments) {
 		this.locks.holdElsewhere("account:7");
-		assertThat(payments.pay("7")).isFalse(); // The timeout elapses without real
-													// waiting.
+		// The timeout elapses without real waiting.
+		assertThat(payments.pay("7")).isFalse();
 	}
 
 	interface Backend {

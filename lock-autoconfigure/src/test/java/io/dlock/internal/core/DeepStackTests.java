@@ -87,9 +87,8 @@ class DeepStackTests {
 				try {
 					recursion.run();
 				}
-				catch (VirtualMachineError ex) { // The JVM throws a different error if
-													// the overflow
-													// occurs while it links a lambda.
+				catch (VirtualMachineError ex) {
+					// An overflow while the JVM links a lambda causes a different error.
 					free.complete(this.registry.leases().isEmpty());
 				}
 			}, "deep", 180_000 + 100 * i);

@@ -179,12 +179,11 @@ class JobHistoryTests {
 			String now, String next, String nextWithRetries) {
 		JobHistory history = history(executions);
 		JobPause pause = new JobPause(false, time(resumed), "ann");
-		String since = now.equals("17:10") ? "17:05" : "11:30"; // The start of the
-																// instance
-		assertThat(next(history, schedule, JobPolicy.NONE, pause, since, now)).isEqualTo(next);
-		assertThat(next(history, schedule, RETRY_AND_CATCH_UP, pause, since, now)).isEqualTo(nextWithRetries);
+		String instanceStart = now.equals("17:10") ? "17:05" : "11:30";
+		assertThat(next(history, schedule, JobPolicy.NONE, pause, instanceStart, now)).isEqualTo(next);
+		assertThat(next(history, schedule, RETRY_AND_CATCH_UP, pause, instanceStart, now)).isEqualTo(nextWithRetries);
 		JobPause paused = new JobPause(true, time(resumed), "ann");
-		assertThat(new ExecutionPlanner(schedule(schedule), RETRY_AND_CATCH_UP, paused).next(history, time(since),
+		assertThat(new ExecutionPlanner(schedule(schedule), RETRY_AND_CATCH_UP, paused).next(history, time(instanceStart),
 				time(now)))
 			.isEqualTo(NextExecution.NEVER);
 	}

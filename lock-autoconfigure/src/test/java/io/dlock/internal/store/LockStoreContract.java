@@ -549,8 +549,8 @@ public abstract class LockStoreContract {
 
 	@Test
 	void releaseWithRetentionKeepsLockTaken() {
-		Duration retention = Duration.ofSeconds(2); // Longer than a cluster needs to
-													// detect the stop.
+		// Longer than a cluster needs to detect that the instance has stopped.
+		Duration retention = Duration.ofSeconds(2);
 		this.one.acquire(KEY, 1, LONG);
 		this.one.releaseWithRetention(KEY, 1, retention);
 		stop(this.one);

@@ -255,10 +255,8 @@ class TransactionTransparencyTests {
 				});
 			}
 			finally {
-				((HikariDataSource) run.dataSource).getHikariPoolMXBean().softEvictConnections(); // releases
-																									// the
-																									// table
-																									// lock
+				// Closing the connection releases the table lock.
+				((HikariDataSource) run.dataSource).getHikariPoolMXBean().softEvictConnections();
 			}
 		});
 		assertThat(output).contains("was not fenced, because LOCK TABLES");

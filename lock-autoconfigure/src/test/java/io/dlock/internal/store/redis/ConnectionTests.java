@@ -211,8 +211,8 @@ class ConnectionTests extends RedisTestSupport {
 	@Test
 	@Tag("slow")
 	void idleConnectionClosedByRedisIsReplacedWithoutWarning(CapturedOutput output) throws Exception {
-		this.server.cli("CONFIG", "SET", "save", "60 1"); // avoids the persistence
-															// warning
+		// Avoids the warning about missing persistence.
+		this.server.cli("CONFIG", "SET", "save", "60 1");
 		DefaultLockRegistry locks = new DefaultLockRegistry(store(),
 				new LeaseSettings("idle", LONG_TTL, TestConnectionFactories.COMMAND_TIMEOUT), List.of());
 		locks.start();
