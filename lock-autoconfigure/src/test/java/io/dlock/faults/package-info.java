@@ -1,5 +1,6 @@
 /**
- * Fault injection tests, one for each fault listed in {@code docs/internals/faults.md}.
+ * Fault injection tests with complete applications. {@code docs/internals/faults.md} maps
+ * each fault to its tests.
  */
 @NullMarked
 package io.dlock.faults;

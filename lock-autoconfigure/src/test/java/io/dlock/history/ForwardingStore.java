@@ -16,7 +16,8 @@ import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreListener;
 
 /**
- * A {@link LockStore} that delegates every call, as a base class for decorators.
+ * Base class for {@link LockStore} decorators. It delegates every call except
+ * {@link #maxReconnectBackoff()}, which is always zero.
  */
 public class ForwardingStore implements LockStore {
 

@@ -113,7 +113,8 @@ public final class TestApplication implements AutoCloseable {
 	}
 
 	/**
-	 * A lease that was held before the timestamp and is valid after it was valid then.
+	 * Records the valid leases. The time is read after listing the leases and before
+	 * checking them, so each recorded lease was certainly valid at that time.
 	 */
 	private void observeLeases() {
 		this.published.drainPermits();

@@ -227,7 +227,10 @@ final class LockedInvocation {
 		}
 	}
 
-	/** Being a subclass is not enough, since some only replace the default executor. */
+	/**
+	 * Returns whether the future has its own {@code cancel} method, which is assumed to
+	 * stop the work. Some subclasses only replace the default executor.
+	 */
 	private static boolean overridesCancel(CompletableFuture<?> future) {
 		Class<?> declaringClass = ClassUtils.getMethod(future.getClass(), "cancel", boolean.class).getDeclaringClass();
 		return declaringClass != CompletableFuture.class;

@@ -46,7 +46,10 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 	/** The names of the beans whose workers have been registered or reported. */
 	private final Set<String> knownBeans = ConcurrentHashMap.newKeySet();
 
-	/** Sorted by key. Lazy because meter binders may need them before the callback. */
+	/**
+	 * The workers, sorted by key. They are found on first use, because meter binders may
+	 * need them before {@link #afterSingletonsInstantiated()} is called.
+	 */
 	private final SingletonSupplier<Collection<Worker>> workers = SingletonSupplier.of(this::findWorkers);
 
 	private volatile boolean ready;

@@ -217,7 +217,8 @@ final class JobOutcomes {
 		}
 
 		/**
-		 * The tolerance is for responses that concurrent readers process out of order.
+		 * Returns whether the store's clock has been set back since this wait began. The
+		 * tolerance allows for responses that concurrent readers process out of order.
 		 */
 		boolean predatesClockCorrection(Instant now, Duration tolerance) {
 			return !this.expired && now.plus(tolerance).isBefore(this.since);

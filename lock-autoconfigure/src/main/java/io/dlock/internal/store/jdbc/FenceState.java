@@ -12,7 +12,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class FenceState {
 
-	/** More than one, because a transaction can still fail after it wrote the row. */
+	/**
+	 * How many {@linkplain #writers() transaction IDs} are kept. The latest is not
+	 * enough, because a transaction can still fail after it wrote the row.
+	 */
 	private static final int MAX_WRITERS = 16;
 
 	private final Deque<Long> writers = new ArrayDeque<>();

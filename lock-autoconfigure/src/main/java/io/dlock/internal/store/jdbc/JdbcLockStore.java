@@ -114,7 +114,10 @@ public final class JdbcLockStore implements LockStore {
 		return command.apply(current);
 	}
 
-	/** The backoff extends both the wait for a login and the delay that follows it. */
+	/**
+	 * Returns twice the maximum backoff, because {@link Connector} adds it to the login
+	 * timeout and also waits for it after a failed login.
+	 */
 	@Override
 	public Duration maxReconnectBackoff() {
 		return Connector.MAX_BACKOFF.multipliedBy(2);

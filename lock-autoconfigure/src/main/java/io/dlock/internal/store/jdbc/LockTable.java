@@ -325,7 +325,8 @@ final class LockTable implements AutoCloseable {
 	}
 
 	/**
-	 * Identifies the server process. Naming the table makes proxies choose the primary.
+	 * Returns a value that identifies the server process. The query refers to the lock
+	 * table so that a proxy that routes statements sends it to the primary.
 	 */
 	String serverIdentity() throws SQLException {
 		String sql = "SELECT %s, COUNT(*) FROM %s WHERE 1 = 0".formatted(this.dialect.serverIdentity(), this.name);
