@@ -68,7 +68,7 @@ class DlockShedLockAutoConfigurationTests {
 			report.write();
 			assertThat(report.holders()).containsExactly(locks.registry().instanceId());
 			assertThat(locks.registry().holder("report")).isEmpty();
-			assertThat(context.getBean(JobOperations.class).unprotected()).isEmpty();
+			assertThat(context.getBean(JobOperations.class).unprotectedTasks()).isEmpty();
 		});
 	}
 
@@ -110,7 +110,7 @@ class DlockShedLockAutoConfigurationTests {
 			FrequentReport report = context.getBean(FrequentReport.class);
 			await().until(() -> report.holders.keySet().containsAll(List.of("frequent", "own")));
 			assertThat(report.holders.values()).doesNotContain("none");
-			assertThat(context.getBean(JobOperations.class).unprotected()).isEmpty();
+			assertThat(context.getBean(JobOperations.class).unprotectedTasks()).isEmpty();
 		});
 	}
 

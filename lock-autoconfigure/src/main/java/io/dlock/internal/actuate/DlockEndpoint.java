@@ -131,7 +131,9 @@ public class DlockEndpoint {
 			.flatMap((context) -> context.describe().stream())
 			.map(JobDescriptor::of)
 			.toList();
-		List<String> unprotectedTasks = contexts.stream().flatMap((context) -> context.unprotected().stream()).toList();
+		List<String> unprotectedTasks = contexts.stream()
+			.flatMap((context) -> context.unprotectedTasks().stream())
+			.toList();
 		return new JobsDescriptor(jobs, unprotectedTasks);
 	}
 

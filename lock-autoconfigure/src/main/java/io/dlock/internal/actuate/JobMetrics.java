@@ -31,7 +31,7 @@ public final class JobMetrics implements MeterBinder {
 	@Override
 	public void bindTo(MeterRegistry registry) {
 		for (JobPoller jobs : this.jobs) {
-			for (String name : jobs.jobs()) {
+			for (String name : jobs.jobNames()) {
 				bindJob(jobs, name, registry);
 			}
 		}
@@ -56,7 +56,7 @@ public final class JobMetrics implements MeterBinder {
 			.description("Whether the job is overdue or has failed since its last successful execution")
 			.tag(NAME_TAG, name)
 			.register(registry);
-		FunctionCounter.builder("dlock.job.skipped", jobs, (source) -> source.skipped(name))
+		FunctionCounter.builder("dlock.job.skipped", jobs, (source) -> source.skippedCount(name))
 			.description("Number of scheduled executions that were skipped because the job was still running")
 			.tag(NAME_TAG, name)
 			.register(registry);

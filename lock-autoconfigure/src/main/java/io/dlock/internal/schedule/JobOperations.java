@@ -210,7 +210,7 @@ public final class JobOperations {
 	/**
 	 * Returns the {@code @Scheduled} methods that run on every instance, without a lock.
 	 */
-	public List<String> unprotected() {
+	public List<String> unprotectedTasks() {
 		return this.scheduling.tasks()
 			.stream()
 			.filter((task) -> task.isScheduledMethod() && task.jobIds().isEmpty())

@@ -77,14 +77,14 @@ public final class JobPoller implements AutoCloseable {
 		}
 		logUnprotectedMethods();
 		logUnscheduledJobs();
-		if (this.operations.isSchedulingEnabled() && !jobs().isEmpty()) {
+		if (this.operations.isSchedulingEnabled() && !jobNames().isEmpty()) {
 			ScheduledFuture<?> unused = this.executor.scheduleWithFixedDelay(this::poll, 0, POLL_INTERVAL.toMillis(),
 					TimeUnit.MILLISECONDS);
 		}
 	}
 
 	private void logUnprotectedMethods() {
-		List<String> unprotected = this.operations.unprotected();
+		List<String> unprotected = this.operations.unprotectedTasks();
 		if (!unprotected.isEmpty()) {
 			logger.info("These @Scheduled methods have no @SingletonJob, so they run on every instance: {}",
 					String.join(", ", unprotected));
@@ -107,7 +107,7 @@ public final class JobPoller implements AutoCloseable {
 	}
 
 	/** Returns the names of the jobs that can be scheduled. */
-	public Set<String> jobs() {
+	public Set<String> jobNames() {
 		return this.operations.schedulableJobs().map(LockAttribute::name).collect(Collectors.toSet());
 	}
 
@@ -122,7 +122,7 @@ public final class JobPoller implements AutoCloseable {
 	}
 
 	/** Returns how many scheduled times were skipped while a job ran on this instance. */
-	public int skipped(String job) {
+	public int skippedCount(String job) {
 		return this.operations.skippedCount(job);
 	}
 

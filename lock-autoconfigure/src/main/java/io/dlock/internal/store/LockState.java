@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 public final class LockState {
 
 	/** Has a fixed length, so that formatted times sort chronologically. */
-	public static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSSSSX")
+	public static final DateTimeFormatter TIME_FORMAT = DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSSSSX")
 		.withZone(ZoneOffset.UTC);
 
 	/**
@@ -318,7 +318,7 @@ public final class LockState {
 	}
 
 	private static String format(Instant time) {
-		return time.equals(Instant.EPOCH) ? "" : TIME.format(time);
+		return time.equals(Instant.EPOCH) ? "" : TIME_FORMAT.format(time);
 	}
 
 	private static @Nullable Instant toTimestamp(Instant time) {

@@ -156,7 +156,7 @@ class ProgrammaticSchedulingTests extends MultiInstanceTestSupport {
 		assertThat(job.schedule()).isEqualTo("cron " + EACH_SECOND + " " + ZoneId.systemDefault());
 		assertThat(job.nextFireTime()).isNotNull();
 		assertThat(job.executions()).isNotEmpty();
-		assertThat(node.bean(JobOperations.class).unprotected()).isEmpty();
+		assertThat(node.bean(JobOperations.class).unprotectedTasks()).isEmpty();
 	}
 
 	@Test

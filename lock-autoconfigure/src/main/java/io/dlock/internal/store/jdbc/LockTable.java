@@ -306,20 +306,20 @@ final class LockTable implements AutoCloseable {
 	 * @return whether no such rows remain
 	 */
 	boolean deleteExpired(String fence) throws SQLException {
-		Instant limit = this.now;
-		List<String> found = List.copyOf(find("retain_until < ? LIMIT " + DELETE_BATCH_SIZE, List.of(limit)).keySet());
+		Instant cutoff = this.now;
+		List<String> found = List.copyOf(find("retain_until < ? LIMIT " + DELETE_BATCH_SIZE, List.of(cutoff)).keySet());
 		if (!found.isEmpty()) {
-			delete(this.name, "retain_until < ?", limit, found);
+			delete(this.name, "retain_until < ?", cutoff, found);
 			// A lock that was acquired again in the meantime keeps its fence row.
-			String unused = "NOT EXISTS (SELECT 1 FROM %s used WHERE used.id = %s.id)".formatted(this.name, fence);
-			delete(fence, "token < ? AND " + unused, lastReadMicros(), found);
+			String lockDeleted = "NOT EXISTS (SELECT 1 FROM %s used WHERE used.id = %s.id)".formatted(this.name, fence);
+			delete(fence, "token < ? AND " + lockDeleted, lastReadMicros(), found);
 		}
 		return found.size() < DELETE_BATCH_SIZE;
 	}
 
-	private void delete(String table, String condition, Object limit, List<String> ids) throws SQLException {
+	private void delete(String table, String condition, Object cutoff, List<String> ids) throws SQLException {
 		List<Object> values = new ArrayList<>(ids);
-		values.add(0, limit);
+		values.add(0, cutoff);
 		update(STATEMENT_TIMEOUT,
 				"DELETE FROM " + table + " WHERE " + condition + " AND id IN " + placeholders(ids.size()), values);
 	}

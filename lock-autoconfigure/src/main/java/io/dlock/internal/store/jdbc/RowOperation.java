@@ -45,7 +45,7 @@ final class RowOperation {
 	private final List<Runnable> completions = new ArrayList<>();
 
 	/** Whether one of the commands' grants holds the lock, possibly by a handover. */
-	private boolean holder;
+	private boolean holdsLock;
 
 	private int conflicts;
 
@@ -81,7 +81,7 @@ final class RowOperation {
 	 * write that timed out and that the database might still execute.
 	 */
 	Change apply(Row row, long version) {
-		this.holder = this.commands.stream().anyMatch((command) -> row.isHeldBy(command.id));
+		this.holdsLock = this.commands.stream().anyMatch((command) -> row.isHeldBy(command.id));
 		resetBackoffIfOnlyWaiter(row);
 		LockSnapshot stored = row.state();
 		LockState lock = new LockState(this.key, stored);
@@ -140,7 +140,7 @@ final class RowOperation {
 		}
 		this.conflicts++;
 		this.backoffExponent = Math.min(this.backoffExponent + 1, MAX_BACKOFF_EXPONENT);
-		if (!this.holder) {
+		if (!this.holdsLock) {
 			this.dueAtNanos = now + randomBackoffNanos(now);
 		}
 		if (now - this.firstConflictNanos > RETRY_TIMEOUT_NANOS) {

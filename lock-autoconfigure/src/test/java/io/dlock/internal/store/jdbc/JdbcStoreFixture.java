@@ -86,7 +86,7 @@ public final class JdbcStoreFixture implements StoreFixture, AutoCloseable {
 
 	private static String earlier(String text, Duration time) {
 		return TIMES.matcher(text)
-			.replaceAll((found) -> LockState.TIME.format(Instant.parse(found.group()).minus(time)));
+			.replaceAll((found) -> LockState.TIME_FORMAT.format(Instant.parse(found.group()).minus(time)));
 	}
 
 	@Override
