@@ -73,7 +73,7 @@ public record JobDescriptor(String name, @Nullable String key, Scheduling schedu
 			if (job.schedule() == null) {
 				return NONE;
 			}
-			return "-".equals(job.schedule()) ? NOT_SCHEDULED : SCHEDULED;
+			return JobStatus.NOT_SCHEDULED.equals(job.schedule()) ? NOT_SCHEDULED : SCHEDULED;
 		}
 
 	}

@@ -389,9 +389,8 @@ public final class JobOperations {
 			return true;
 		}
 		// After its maxHold, an execution is recorded as failed but may still be running.
-		// A grant ID with counter 0 marks a lock that has been released and is only kept
-		// for its minHold.
-		return history.isLockedByLatest(holder) && GrantId.of(holder).counter() != 0;
+		// It has ended if its lock is only retained for the minHold.
+		return history.isLockedByLatest(holder) && !GrantId.of(holder).isRetained();
 	}
 
 }

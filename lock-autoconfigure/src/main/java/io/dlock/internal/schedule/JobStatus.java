@@ -33,7 +33,7 @@ public record JobStatus(String name, @Nullable String key, @Nullable String sche
 		@Nullable JobPause pause, @Nullable List<JobExecution> executions, @Nullable String failure) {
 
 	/** The schedule of a job whose schedule is disabled on this instance. */
-	static final String NOT_SCHEDULED = "-";
+	public static final String NOT_SCHEDULED = "-";
 
 	/** Creates a status. */
 	public JobStatus {

@@ -18,6 +18,9 @@ import io.dlock.LockHolder;
  */
 public record GrantId(String key, String instanceId, long counter) {
 
+	/** No request has this counter, so none can renew or release a retained lock. */
+	private static final long RETAINED_COUNTER = 0;
+
 	/** Parses the string form of an ID. */
 	public static GrantId parse(String key, String value) {
 		int colon = value.lastIndexOf(':');
@@ -27,6 +30,16 @@ public record GrantId(String key, String instanceId, long counter) {
 	/** Returns the ID of the grant behind a holder whose value dlock has written. */
 	public static GrantId of(LockHolder holder) {
 		return parse(holder.key(), ((DefaultLockHolder) holder).grantId());
+	}
+
+	/** Returns the ID under which this grant's lock is retained after its release. */
+	GrantId retained() {
+		return new GrantId(this.key, this.instanceId, RETAINED_COUNTER);
+	}
+
+	/** Returns whether the lock has been released and is merely retained. */
+	public boolean isRetained() {
+		return this.counter == RETAINED_COUNTER;
 	}
 
 	/**

@@ -36,13 +36,6 @@ public final class LockState {
 	public static final DateTimeFormatter TIME_FORMAT = DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSSSSX")
 		.withZone(ZoneOffset.UTC);
 
-	/**
-	 * The counter of a retained lock. No request has it, so none can release the lock.
-	 */
-	private static final long RETAINED_COUNTER = 0;
-
-	private final String key;
-
 	/** The grant that holds the lock until {@link #expiresAt}, if any. */
 	private @Nullable GrantId holder;
 
@@ -65,13 +58,11 @@ public final class LockState {
 	private final List<GrantId> notifications = new ArrayList<>();
 
 	/** Creates the state of a lock that has never been used. */
-	public LockState(String key) {
-		this.key = key;
+	public LockState() {
 	}
 
 	/** Restores the state of a lock from a {@link #snapshot()}. */
 	public LockState(String key, LockSnapshot snapshot) {
-		this(key);
 		this.holder = (snapshot.holder() != null) ? GrantId.parse(key, snapshot.holder()) : null;
 		this.revoked = snapshot.revoked();
 		this.expiresAt = Objects.requireNonNullElse(snapshot.expiresAt(), Instant.EPOCH);
@@ -154,7 +145,7 @@ public final class LockState {
 			handOver(null, 0, now);
 			return;
 		}
-		this.holder = new GrantId(this.key, id.instanceId(), RETAINED_COUNTER);
+		this.holder = id.retained();
 		holdFor(request.retention(), now);
 		// No release will follow, so the waiters need to learn the new expiry.
 		this.queue.forEach((entry) -> this.notifications.add(entry.id));
@@ -187,7 +178,7 @@ public final class LockState {
 		if (entry != null) {
 			write(entry, entry.token(), now);
 		}
-		if (id.counter() == RETAINED_COUNTER) { // No work runs under a retained lock.
+		if (id.isRetained()) { // No work runs under a retained lock.
 			handOver(null, 0, now);
 		}
 		else {

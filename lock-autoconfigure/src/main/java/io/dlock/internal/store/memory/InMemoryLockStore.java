@@ -163,7 +163,7 @@ public class InMemoryLockStore implements LockStore {
 			List<GrantId> notifications;
 			synchronized (this) {
 				Instant now = now();
-				LockState lock = this.locks.computeIfAbsent(key, LockState::new);
+				LockState lock = this.locks.computeIfAbsent(key, (absent) -> new LockState());
 				result = command.apply(lock, now);
 				notifications = lock.drainNotifications();
 				this.locks.values().removeIf((candidate) -> candidate.isObsolete(now));
