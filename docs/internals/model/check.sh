@@ -86,7 +86,7 @@ breaks waiting 1
 holds  hand-over "-DPROMPT -DNOTIFIES -DTTL=3"
 breaks second-request 8
 breaks polling 8
-holds  lost-notification "-DPROMPT -DNOTIFIES -DTTL=3 -DMESSAGE_LOSSES -DNO_TIMEOUTS -DIDLE_MAX=1"
+holds  lost-notification "-DPROMPT -DNOTIFIES -DTTL=3 -DNOTIFICATION_LOSSES -DNO_TIMEOUTS -DIDLE_MAX=1"
 holds  dead-holder "-DPROMPT -DNOTIFIES -DTTL=3 -DCRASH -DIDLE_MAX=3"
 
 ((unexpected == 0)) && echo "All as expected" || echo "$unexpected unexpected results"

@@ -46,20 +46,20 @@ byte now = 1;
 byte lock, lockToken, lockExpires;
 bool isRevoked;
 byte fence;
-byte queue[INSTANCES * IDS], waiting;     /* the waiting grants in order, and their count */
+byte queue[INSTANCES * IDS], queueLength; /* the waiting grants in order, and their count */
 byte seenAt[INSTANCES * IDS];             /* by id - 1 */
 
 /* The network. Commands and replies consist of a kind, an id, the send time and a token. */
 chan commands[INSTANCES] = [IN_FLIGHT] of { mtype, byte, byte, byte };
 chan replies[INSTANCES]  = [IN_FLIGHT] of { mtype, byte, byte, byte };
-byte messages[INSTANCES];                 /* the ids in notifications, as bits */
+byte notifications[INSTANCES];            /* the ids in notifications, as bits */
 
 /* The instances */
-byte used[INSTANCES];                     /* number of ids used */
-byte wanted[INSTANCES];                   /* the id being requested or held */
+byte idsUsed[INSTANCES];                  /* number of ids used */
+byte currentId[INSTANCES];                /* the id being requested or held */
 byte token[INSTANCES];                    /* token of the lease */
 byte validUntil[INSTANCES];               /* 0: the lease has expired */
-bool hasCrashed;                          /* instance 0 */
+bool hasCrashed;                          /* only instance 0 can crash */
 #ifdef PROMPT
 bool mustPoll[INSTANCES];
 byte idle;                                /* ticks for which the lock has been free despite waiters */
@@ -67,10 +67,11 @@ byte idle;                                /* ticks for which the lock has been f
 
 /* Ghost state, used only by the properties */
 bool hasLostData;
-byte newest;                              /* the last token that was issued */
+byte newestToken;                         /* the last token that was issued */
 
+/* The fields of the message being handled, and scratch variables. They are not part of the state. */
 hidden mtype kind;
-hidden byte id, sent, extra, first, i, j, k;
+hidden byte id, sentAt, messageToken, first, i, j, k;
 
 #define PROPERTY(number, holds)  if :: holds :: else -> printf("@%d violates property %d\n", now, number); assert(false) fi
 
@@ -88,12 +89,13 @@ inline count_valid() {
   do :: i < INSTANCES -> if :: VALID(i) -> j++ :: else fi; i++ :: else -> break od
 }
 
-inline check() {
+/* If Redis holds a grant that its instance has abandoned, a message that leads to its release must be in flight. */
+inline check_abandoned_grant() {
 #ifdef NOTIFIES
   if
-  :: lock && ALIVE(OWNER(lock)) && wanted[OWNER(lock)] != lock ->
+  :: lock && ALIVE(OWNER(lock)) && currentId[OWNER(lock)] != lock ->
      k = OWNER(lock);
-     PROPERTY(5, ((messages[k] & BIT(lock)) || commands[k]??[RELEASE,eval(lock),_,_] ||
+     PROPERTY(5, ((notifications[k] & BIT(lock)) || commands[k]??[RELEASE,eval(lock),_,_] ||
                  replies[k]??[GRANTED,eval(lock),_,_] || replies[k]??[QUEUED,eval(lock),_,_]))
   :: else
   fi;
@@ -110,31 +112,31 @@ inline free_lock() {
 inline grant(grantee) {
   fence++;
   if :: FAILOVERS && fence < 12 * now -> fence = 12 * now :: else fi;  /* tokens also follow Redis's clock */
-  PROPERTY(2, fence > newest);
-  newest = fence;
+  PROPERTY(2, fence > newestToken);
+  newestToken = fence;
   lock = grantee; lockToken = fence; lockExpires = now + TTL; isRevoked = false;
   printf("@%d Redis grants id %d, token %d\n", now, grantee, fence)
 }
 
 inline notify(grantee) {
 #ifdef NOTIFIES
-  messages[OWNER(grantee)] = messages[OWNER(grantee)] | BIT(grantee)
+  notifications[OWNER(grantee)] = notifications[OWNER(grantee)] | BIT(grantee)
 #else
   skip                                    /* an instance may poll at any time anyway */
 #endif
 }
 
 /* Sets k to the position of the id in the queue. */
-inline find() {
+inline find_in_queue() {
   k = 0;
-  do :: k < waiting && queue[k] != id -> k++ :: else -> break od
+  do :: k < queueLength && queue[k] != id -> k++ :: else -> break od
 }
 
-inline remove(place) {
-  i = place;
+inline dequeue(position) {
+  i = position;
   seenAt[queue[i] - 1] = 0;
-  do :: i + 1 < waiting -> queue[i] = queue[i + 1]; i++ :: else -> break od;
-  queue[i] = 0; waiting--
+  do :: i + 1 < queueLength -> queue[i] = queue[i + 1]; i++ :: else -> break od;
+  queue[i] = 0; queueLength--
 }
 
 /* Rule: a waiter gets the lock only if it was seen within its TTL. */
@@ -148,20 +150,20 @@ inline remove(place) {
 inline hand_over(requester) {
   free_lock();
   do
-  :: waiting && !lock ->
+  :: queueLength && !lock ->
      first = queue[0];
      PROPERTY(7, !IS_ELIGIBLE(first) || ALIVE(OWNER(first)) || SEEN(first));
      if
-     :: IS_ELIGIBLE(first) -> remove(0); grant(first); if :: first != requester -> notify(first) :: else fi
-     :: else -> remove(0)
+     :: IS_ELIGIBLE(first) -> dequeue(0); grant(first); if :: first != requester -> notify(first) :: else fi
+     :: else -> dequeue(0)
      fi
   :: else -> break
   od
 }
 
 inline enqueue() {
-  find();
-  if :: k == waiting -> queue[k] = id; waiting++ :: else fi;
+  find_in_queue();
+  if :: k == queueLength -> queue[k] = id; queueLength++ :: else fi;
   seenAt[id - 1] = now
 }
 
@@ -174,14 +176,14 @@ inline acquire(n) {
      skip
   :: !lock ->
 #ifdef WITHOUT_QUEUE                      /* Rule: a request does not overtake waiters. */
-     PROPERTY(6, !waiting || !SEEN(queue[0]) || queue[0] == id);
+     PROPERTY(6, !queueLength || !SEEN(queue[0]) || queue[0] == id);
      grant(id)
 #else
      enqueue(); hand_over(id)
 #endif
   :: else -> enqueue()
   fi;
-  if :: lock == id -> replies[n]!GRANTED,id,sent,lockToken :: else -> replies[n]!QUEUED,id,0,0 fi
+  if :: lock == id -> replies[n]!GRANTED,id,sentAt,lockToken :: else -> replies[n]!QUEUED,id,0,0 fi
 }
 
 /* Rule: a release ends only its own grant. */
@@ -191,8 +193,8 @@ inline acquire(n) {
 #define HOLDS_LOCK  (lock == id)
 #endif
 inline release() {
-  find();
-  if :: k < waiting -> remove(k) :: else fi;
+  find_in_queue();
+  if :: k < queueLength -> dequeue(k) :: else fi;
   if :: HOLDS_LOCK -> hand_over(0) :: else fi
 }
 
@@ -200,26 +202,26 @@ inline release() {
 #ifdef WITHOUT_FENCE
 #define GRANT_WAS_LOST  (!lock)
 #else
-#define GRANT_WAS_LOST  (fence < extra)
+#define GRANT_WAS_LOST  (fence < messageToken)
 #endif
 #ifdef WITHOUT_TOKEN
-#define IS_SAME  (lock == id)
+#define IS_SAME_GRANT  (lock == id)
 #else
-#define IS_SAME  (lock == id && lockToken == extra)
+#define IS_SAME_GRANT  (lock == id && lockToken == messageToken)
 #endif
 /* Just after a Sentinel failover, a renewal also restores an expired lock if no later grant exists. GRACE always allows that. */
 #ifdef GRACE
-#define MISSED_RENEWALS  (!lock && fence == extra)
+#define MISSED_RENEWALS  (!lock && fence == messageToken)
 #else
 #define MISSED_RENEWALS  false
 #endif
 inline renew(n) {
   if
-  :: (IS_SAME && !isRevoked) || GRANT_WAS_LOST || MISSED_RENEWALS ->
-     PROPERTY(3, extra == newest || !VALID(n));
-     if :: fence < extra -> fence = extra :: else fi;
-     lock = id; lockToken = extra; lockExpires = now + TTL; isRevoked = false;
-     replies[n]!RENEWED,id,sent,0
+  :: (IS_SAME_GRANT && !isRevoked) || GRANT_WAS_LOST || MISSED_RENEWALS ->
+     PROPERTY(3, messageToken == newestToken || !VALID(n));
+     if :: fence < messageToken -> fence = messageToken :: else fi;
+     lock = id; lockToken = messageToken; lockExpires = now + TTL; isRevoked = false;
+     replies[n]!RENEWED,id,sentAt,0
   :: else -> replies[n]!LOST,id,0,0
   fi
 }
@@ -231,7 +233,7 @@ inline execute(n) {
   :: kind == RENEW   -> renew(n)
   :: kind == RELEASE -> release()
   fi;
-  check()
+  check_abandoned_grant()
 }
 
 /* ============================================================== The instances: see LockStateMachine */
@@ -240,33 +242,33 @@ inline execute(n) {
 #ifdef WITHOUT_NEW_ID
 #define NEXT_ID(n)  ((n) * IDS + 1)
 #else
-#define NEXT_ID(n)  ((n) * IDS + used[n])
+#define NEXT_ID(n)  ((n) * IDS + idsUsed[n])
 #endif
 
 inline send_acquire(n) {
-  commands[n]!ACQUIRE,wanted[n],now,0;
+  commands[n]!ACQUIRE,currentId[n],now,0;
 #ifdef PROMPT
   mustPoll[n] = false
 #endif
 }
 
 inline send_release(n) {
-  printf("@%d instance %d releases id %d\n", now, n, wanted[n]);
-  commands[n]!RELEASE,wanted[n],0,0;
-  wanted[n] = 0; token[n] = 0; validUntil[n] = 0
+  printf("@%d instance %d releases id %d\n", now, n, currentId[n]);
+  commands[n]!RELEASE,currentId[n],0,0;
+  currentId[n] = 0; token[n] = 0; validUntil[n] = 0
 }
 
 /* Rule: a lease is valid from before its request was sent. */
 #ifdef WITHOUT_SENDING_TIME
-#define SINCE  now
+#define LEASE_START  now
 #else
-#define SINCE  sent
+#define LEASE_START  sentAt
 #endif
 inline start_lease(n) {
   if
-  :: now < SINCE + TTL ->
-     token[n] = extra; validUntil[n] = SINCE + TTL;
-     printf("@%d instance %d holds the lock until %d, id %d, token %d\n", now, n, validUntil[n], id, extra);
+  :: now < LEASE_START + TTL ->
+     token[n] = messageToken; validUntil[n] = LEASE_START + TTL;
+     printf("@%d instance %d holds the lock until %d, id %d, token %d\n", now, n, validUntil[n], id, messageToken);
      count_valid();
      PROPERTY(1, j == 1 || hasLostData);
 #ifdef PROMPT
@@ -279,12 +281,12 @@ inline start_lease(n) {
 
 inline extend(n) {
   if
-  :: sent + TTL > validUntil[n] ->
+  :: sentAt + TTL > validUntil[n] ->
 #ifndef WITHOUT_EXPIRY                    /* Rule: nothing extends an expired lease. */
-     if :: now < validUntil[n] -> validUntil[n] = sent + TTL :: else fi
+     if :: now < validUntil[n] -> validUntil[n] = sentAt + TTL :: else fi
 #else
      PROPERTY(4, now < validUntil[n]);
-     validUntil[n] = sent + TTL
+     validUntil[n] = sentAt + TTL
 #endif
   :: else
   fi
@@ -293,29 +295,29 @@ inline extend(n) {
 inline receive(n) {
   printf("@%d instance %d receives the reply %e, id %d\n", now, n, kind, id);
   if
-  :: id != wanted[n] ->
+  :: id != currentId[n] ->
 #ifndef WITHOUT_SECOND_RELEASE            /* Rule: an abandoned id is released again when Redis reports it. */
      if :: kind == GRANTED || kind == QUEUED -> commands[n]!RELEASE,id,0,0 :: else fi;
 #endif
      skip
-  :: id == wanted[n] && kind == GRANTED && !token[n] -> start_lease(n)
-  :: id == wanted[n] && kind == RENEWED && token[n] -> extend(n)
-  :: id == wanted[n] && kind == LOST -> send_release(n)
+  :: id == currentId[n] && kind == GRANTED && !token[n] -> start_lease(n)
+  :: id == currentId[n] && kind == RENEWED && token[n] -> extend(n)
+  :: id == currentId[n] && kind == LOST -> send_release(n)
   :: else
   fi;
-  check()
+  check_abandoned_grant()
 }
 
 /* Rule: a notification only triggers a request, whose reply confirms the grant. */
 inline on_notification(n) {
   id = n * IDS + 1;
-  do :: !(messages[n] & BIT(id)) -> id++ :: else -> break od;
-  messages[n] = messages[n] - BIT(id);
+  do :: !(notifications[n] & BIT(id)) -> id++ :: else -> break od;
+  notifications[n] = notifications[n] - BIT(id);
   if
-  :: id != wanted[n] -> commands[n]!RELEASE,id,0,0
-  :: id == wanted[n] && !token[n] ->
+  :: id != currentId[n] -> commands[n]!RELEASE,id,0,0
+  :: id == currentId[n] && !token[n] ->
 #ifdef WITHOUT_CONFIRMATION
-     sent = now; extra = lockToken; start_lease(n);
+     sentAt = now; messageToken = lockToken; start_lease(n);
 #endif
 #ifdef PROMPT
 #ifdef WITHOUT_SECOND_REQUEST             /* Rule: a notification during an in-flight request triggers another request. */
@@ -327,7 +329,7 @@ inline on_notification(n) {
      skip
   :: else
   fi;
-  check()
+  check_abandoned_grant()
 }
 
 /* One request at a time. With LOSSES, an instance retries a request that may have been lost. */
@@ -341,43 +343,43 @@ inline on_notification(n) {
 
 /* With NO_TIMEOUTS, no waiter gives up. */
 #ifdef NO_TIMEOUTS
-#define MAY_END(n)  token[n]
+#define MAY_RELEASE(n)  token[n]
 #else
-#define MAY_END(n)  wanted[n]
+#define MAY_RELEASE(n)  currentId[n]
 #endif
 
-#define me _pid
+#define SELF _pid                         /* the index of this instance */
 
 active [INSTANCES] proctype Instance() {
   do
-  :: d_step { ALIVE(me) && !wanted[me] && used[me] < IDS && HAS_CAPACITY(me) ->
-       used[me]++; wanted[me] = NEXT_ID(me); send_acquire(me) }
-  :: d_step { ALIVE(me) && wanted[me] && !token[me] && HAS_CAPACITY(me) && MAY_REQUEST(me) -> send_acquire(me) }
-  :: d_step { VALID(me) && validUntil[me] < now + TTL && HAS_CAPACITY(me) && !commands[me]??[RENEW,_,_,_] &&
-              !replies[me]??[RENEWED,_,_,_] -> commands[me]!RENEW,wanted[me],now,token[me] }
-  :: d_step { ALIVE(me) && MAY_END(me) && HAS_CAPACITY(me) -> send_release(me); check() }
-  :: d_step { ALIVE(me) && nempty(replies[me]) -> replies[me]?kind,id,sent,extra; receive(me) }
-  :: d_step { ALIVE(me) && messages[me] && HAS_CAPACITY(me) -> on_notification(me) }
+  :: d_step { ALIVE(SELF) && !currentId[SELF] && idsUsed[SELF] < IDS && HAS_CAPACITY(SELF) ->
+       idsUsed[SELF]++; currentId[SELF] = NEXT_ID(SELF); send_acquire(SELF) }
+  :: d_step { ALIVE(SELF) && currentId[SELF] && !token[SELF] && HAS_CAPACITY(SELF) && MAY_REQUEST(SELF) -> send_acquire(SELF) }
+  :: d_step { VALID(SELF) && validUntil[SELF] < now + TTL && HAS_CAPACITY(SELF) && !commands[SELF]??[RENEW,_,_,_] &&
+              !replies[SELF]??[RENEWED,_,_,_] -> commands[SELF]!RENEW,currentId[SELF],now,token[SELF] }
+  :: d_step { ALIVE(SELF) && MAY_RELEASE(SELF) && HAS_CAPACITY(SELF) -> send_release(SELF); check_abandoned_grant() }
+  :: d_step { ALIVE(SELF) && nempty(replies[SELF]) -> replies[SELF]?kind,id,sentAt,messageToken; receive(SELF) }
+  :: d_step { ALIVE(SELF) && notifications[SELF] && HAS_CAPACITY(SELF) -> on_notification(SELF) }
   od
 }
 
 /* ============================================================== The network */
 
-#define my (_pid - INSTANCES)
+#define CLIENT (_pid - INSTANCES)         /* the instance that uses this connection */
 
 active [INSTANCES] proctype Connection() {
   do
-  :: d_step { nempty(commands[my]) -> commands[my]?kind,id,sent,extra; execute(my) }
+  :: d_step { nempty(commands[CLIENT]) -> commands[CLIENT]?kind,id,sentAt,messageToken; execute(CLIENT) }
 #ifdef LOSSES                             /* A release is retried until confirmed, so it can be late or execute twice. */
-  :: d_step { commands[my]?[RELEASE,_,_,_] -> commands[my]?kind,id,sent,extra; execute(my); commands[my]!RELEASE,id,0,0 }
-  :: d_step { nempty(commands[my]) && !commands[my]?[RELEASE,_,_,_] -> commands[my]?kind,id,sent,extra }
-  :: d_step { nempty(replies[my]) -> replies[my]?kind,id,sent,extra }
+  :: d_step { commands[CLIENT]?[RELEASE,_,_,_] -> commands[CLIENT]?kind,id,sentAt,messageToken; execute(CLIENT); commands[CLIENT]!RELEASE,id,0,0 }
+  :: d_step { nempty(commands[CLIENT]) && !commands[CLIENT]?[RELEASE,_,_,_] -> commands[CLIENT]?kind,id,sentAt,messageToken }
+  :: d_step { nempty(replies[CLIENT]) -> replies[CLIENT]?kind,id,sentAt,messageToken }
 #endif
 #ifdef REORDERING                         /* as over an old and a new connection */
-  :: d_step { len(commands[my]) > 1 -> commands[my]?kind,id,sent,extra; commands[my]!kind,id,sent,extra }
+  :: d_step { len(commands[CLIENT]) > 1 -> commands[CLIENT]?kind,id,sentAt,messageToken; commands[CLIENT]!kind,id,sentAt,messageToken }
 #endif
-#ifdef MESSAGE_LOSSES
-  :: d_step { messages[my] -> messages[my] = 0 }
+#ifdef NOTIFICATION_LOSSES
+  :: d_step { notifications[CLIENT] -> notifications[CLIENT] = 0 }
 #endif
   od
 }
@@ -402,30 +404,30 @@ inline tick() {
   :: i < INSTANCES * IDS -> if :: seenAt[i] + TTL <= now -> seenAt[i] = 0 :: else fi; i++
   :: else -> break
   od;
-  check()
+  check_abandoned_grant()
 }
 
 inline clear_stale_times(channel) {
   j = len(channel);
   do
-  :: j > 0 -> channel?kind,id,sent,extra; if :: sent + TTL <= now -> sent = 0 :: else fi; channel!kind,id,sent,extra; j--
+  :: j > 0 -> channel?kind,id,sentAt,messageToken; if :: sentAt + TTL <= now -> sentAt = 0 :: else fi; channel!kind,id,sentAt,messageToken; j--
   :: else -> break
   od
 }
 
 /* With PROMPT, a tick ends when all messages have arrived, and each waiter has polled. */
 #ifdef PROMPT
-#define IS_IDLE(n)  (empty(commands[n]) && (!ALIVE(n) || (empty(replies[n]) && !messages[n] && \
-                               !(mustPoll[n] && wanted[n] && !token[n]) && (!token[n] || validUntil[n]))))
+#define IS_IDLE(n)  (empty(commands[n]) && (!ALIVE(n) || (empty(replies[n]) && !notifications[n] && \
+                               !(mustPoll[n] && currentId[n] && !token[n]) && (!token[n] || validUntil[n]))))
 #define IS_QUIET  (IS_IDLE(0) && IS_IDLE(1))
-inline measure() {
+inline measure_idle_time() {
   count_valid();
   i = 0; k = 0;
   do
   :: i < INSTANCES ->
-     if :: ALIVE(i) && wanted[i] && !token[i] -> k++ :: else fi;
+     if :: ALIVE(i) && currentId[i] && !token[i] -> k++ :: else fi;
 #ifndef WITHOUT_POLLING                   /* Rule: a waiter polls even without a notification. */
-     mustPoll[i] = ALIVE(i) && wanted[i] && !token[i];
+     mustPoll[i] = ALIVE(i) && currentId[i] && !token[i];
 #endif
      i++
   :: else -> break
@@ -435,37 +437,37 @@ inline measure() {
 }
 #else
 #define IS_QUIET   true
-#define measure()  skip
+#define measure_idle_time()  skip
 #endif
 
 active proctype Clock() {
-  do :: d_step { now < END && IS_QUIET -> measure(); tick() } od
+  do :: d_step { now < END && IS_QUIET -> measure_idle_time(); tick() } od
 }
 
 #ifdef CRASH
 active proctype Crash() {
-  d_step { printf("@%d instance 0 dies\n", now);
-    hasCrashed = true; used[0] = IDS; wanted[0] = 0; token[0] = 0; validUntil[0] = 0; messages[0] = 0;
-    do :: nempty(replies[0]) -> replies[0]?kind,id,sent,extra :: else -> break od }
+  d_step { printf("@%d instance 0 crashes\n", now);
+    hasCrashed = true; idsUsed[0] = IDS; currentId[0] = 0; token[0] = 0; validUntil[0] = 0; notifications[0] = 0;
+    do :: nempty(replies[0]) -> replies[0]?kind,id,sentAt,messageToken :: else -> break od }
 }
 #endif
 
 #if FAILOVERS > 0
-byte failovers, oldLock, oldToken, oldExpires, oldFence, oldWaiting, oldQueue[INSTANCES * IDS], oldSeenAt[INSTANCES * IDS];
-bool wasRevoked, isCopied;
+byte failovers, oldLock, oldToken, oldExpires, oldFence, oldQueueLength, oldQueue[INSTANCES * IDS], oldSeenAt[INSTANCES * IDS];
+bool wasRevoked, isReplicated;
 active proctype Replica() {
   do
-  :: d_step { !isCopied ->
-       isCopied = true;
+  :: d_step { !isReplicated ->
+       isReplicated = true;
        oldLock = lock; oldToken = lockToken; oldExpires = lockExpires; wasRevoked = isRevoked; oldFence = fence;
-       oldWaiting = waiting; i = 0;
+       oldQueueLength = queueLength; i = 0;
        do :: i < INSTANCES * IDS -> oldQueue[i] = queue[i]; oldSeenAt[i] = seenAt[i]; i++ :: else -> break od;
        i = 0 }
   :: d_step { failovers < FAILOVERS && now < END ->
        printf("@%d Redis falls back to id %d, fence %d\n", now, oldLock, oldFence);
-       failovers++; isCopied = true; hasLostData = true;
+       failovers++; isReplicated = true; hasLostData = true;
        lock = oldLock; lockToken = oldToken; lockExpires = oldExpires; isRevoked = wasRevoked; fence = oldFence;
-       waiting = oldWaiting; i = 0;
+       queueLength = oldQueueLength; i = 0;
        do :: i < INSTANCES * IDS -> queue[i] = oldQueue[i]; seenAt[i] = oldSeenAt[i]; i++ :: else -> break od;
        tick() }
   od
@@ -485,7 +487,7 @@ active proctype Operator() {
 #else
        isRevoked = true; notify(lock);
 #endif
-       check() }
+       check_abandoned_grant() }
   od
 }
 #endif
