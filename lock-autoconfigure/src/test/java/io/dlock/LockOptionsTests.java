@@ -5,6 +5,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.assertj.core.api.Assertions.assertThatNullPointerException;
 
 /**
@@ -32,6 +33,17 @@ class LockOptionsTests {
 		assertThat(options).isEqualTo(same)
 			.hasSameHashCodeAs(same)
 			.isNotIn(options.withTtl(HOUR), options.withMaxHold(MINUTE), options.withUntilCommit(false));
+	}
+
+	@Test
+	void invalidDurationThrowsException() {
+		LockOptions options = LockOptions.defaults();
+		assertThatIllegalArgumentException().isThrownBy(() -> options.withTtl(Duration.ofMillis(99)))
+			.withMessageContaining("at least 100 ms");
+		assertThatIllegalArgumentException().isThrownBy(() -> options.withMaxHold(Duration.ZERO))
+			.withMessageContaining("must be positive");
+		assertThatIllegalArgumentException().isThrownBy(() -> options.withTtl(Duration.ofDays(1000)))
+			.withMessageContaining("at most");
 	}
 
 	@Test

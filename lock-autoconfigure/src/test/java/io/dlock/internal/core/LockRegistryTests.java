@@ -12,7 +12,6 @@ import io.dlock.Lease;
 import io.dlock.LeaseGroup;
 import io.dlock.LockKind;
 import io.dlock.LockLostException;
-import io.dlock.LockOptions;
 import io.dlock.LockRegistry;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.LossReason;
@@ -30,7 +29,7 @@ import static org.assertj.core.api.Assertions.tuple;
 import static org.awaitility.Awaitility.await;
 
 /**
- * Tests for {@link LockRegistry}, {@link LeaseGroup} and {@link LockOptions}.
+ * Tests for {@link LockRegistry} and {@link LeaseGroup}.
  */
 class LockRegistryTests extends TwoInstances {
 
@@ -94,17 +93,6 @@ class LockRegistryTests extends TwoInstances {
 			.withMessageContaining("was not issued by dlock");
 		assertThat(lease.isValid()).isTrue();
 		this.lock.unlock();
-	}
-
-	@Test
-	void optionsWithInvalidDurationThrowException() {
-		LockOptions options = LockOptions.defaults();
-		assertThatIllegalArgumentException().isThrownBy(() -> options.withTtl(Duration.ofMillis(99)))
-			.withMessageContaining("at least 100 ms");
-		assertThatIllegalArgumentException().isThrownBy(() -> options.withMaxHold(Duration.ZERO))
-			.withMessageContaining("must be positive");
-		assertThatIllegalArgumentException().isThrownBy(() -> options.withTtl(Duration.ofDays(1000)))
-			.withMessageContaining("at most");
 	}
 
 	@Test
