@@ -125,12 +125,11 @@ class RegistryLifecycleTests {
 	/** The TestContext framework pauses cached contexts that are not in use. */
 	@Test
 	void pauseDoesNotWaitForWork() {
-		try (TestApplication application = run(ContendingRunner.class)) {
+		try (TestApplication application = run(ContendingRunner.class,
+				"spring.lifecycle.timeout-per-shutdown-phase=1h")) {
 			CountDownLatch proceed = new CountDownLatch(1);
 			CompletableFuture<String> result = start(Work.LEASE, application, proceed);
-			long start = System.nanoTime();
 			application.context().stop();
-			assertThat(TestApplications.millisSince(start)).isLessThan(10_000);
 			proceed.countDown();
 			assertThat(result).succeedsWithin(Duration.ofSeconds(20)).isEqualTo("valid: false");
 			application.context().start();

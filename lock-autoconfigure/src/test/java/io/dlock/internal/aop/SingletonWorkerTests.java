@@ -3,6 +3,7 @@ package io.dlock.internal.aop;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -269,18 +270,21 @@ class SingletonWorkerTests {
 		assertThat(this.events.descriptions()).containsExactly("Acquired imports", "Released imports");
 	}
 
+	/** A worker that completed its backoff would acquire the lock once more. */
 	@Test
 	void shutdownInterruptsBackoff() {
-		NewThreads threads = new NewThreads();
+		CompletableFuture<Thread> workerThread = new CompletableFuture<>();
 		this.work.task = () -> {
+			workerThread.complete(Thread.currentThread());
 			throw new IllegalStateException("no feed");
 		};
 		run(Imports.class);
 		this.work.awaitCall(2);
-		long start = System.nanoTime();
+		Thread thread = workerThread.join();
+		await("backoff").until(() -> thread.getState() == Thread.State.TIMED_WAITING);
 		this.application.close();
-		assertThat(TestApplications.millisSince(start)).isLessThan(2000);
-		await("no thread").until(() -> threads.names().stream().noneMatch((name) -> name.startsWith("dlock-worker")));
+		await("termination").until(() -> !thread.isAlive());
+		assertThat(this.events.descriptions()).filteredOn("Acquired imports"::equals).hasSameSizeAs(this.work.leases);
 	}
 
 	@Test

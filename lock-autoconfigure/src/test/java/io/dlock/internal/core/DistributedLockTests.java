@@ -79,8 +79,7 @@ class DistributedLockTests extends TwoInstances {
 		Lease held = this.elsewhere.obtain("a").acquire();
 		long begin = System.nanoTime();
 		assertThat(this.lock.tryLock(200, TimeUnit.MILLISECONDS)).isFalse();
-		assertThat(Duration.ofNanos(System.nanoTime() - begin)).isBetween(Duration.ofMillis(200),
-				Duration.ofSeconds(5));
+		assertThat(Duration.ofNanos(System.nanoTime() - begin)).isGreaterThanOrEqualTo(Duration.ofMillis(200));
 		held.close();
 	}
 

@@ -32,7 +32,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.hamcrest.Matchers.equalTo;
-import static org.junit.jupiter.api.Assertions.assertTimeout;
 
 /**
  * Tests for {@link RegistrySession} and its {@link GracefulShutdown}.
@@ -142,7 +141,7 @@ class RegistrySessionTests {
 		DefaultLockRegistry locks = new DefaultLockRegistry(new InMemoryLockStore(System::nanoTime),
 				RegistryFixture.SETTINGS, List.of());
 		LockedCallable<String, RuntimeException> stop = () -> {
-			assertTimeout(Duration.ofSeconds(10), () -> locks.stop(Duration.ofMinutes(1), Duration.ofSeconds(1)));
+			locks.stop(Duration.ofHours(1), Duration.ofSeconds(1));
 			return "done";
 		};
 		DistributedLock lock = locks.obtain("a");

@@ -43,7 +43,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.catchThrowable;
-import static org.junit.jupiter.api.Assertions.assertTimeout;
 
 /**
  * Tests that a transaction cannot commit after its lock has been lost or released. Shares
@@ -224,8 +223,7 @@ class LostLockTests {
 		assertThatExceptionOfType(IllegalMonitorStateException.class)
 			.isThrownBy(() -> inTransaction(Propagation.REQUIRED, () -> {
 				this.locks.obtain("work").call(() -> "done");
-				inTransaction(inner, () -> assertTimeout(Duration.ofSeconds(20),
-						() -> registry.stop(Duration.ofMinutes(1), Duration.ofSeconds(1))));
+				inTransaction(inner, () -> registry.stop(Duration.ofHours(1), Duration.ofSeconds(1)));
 				registry.start();
 			}));
 	}

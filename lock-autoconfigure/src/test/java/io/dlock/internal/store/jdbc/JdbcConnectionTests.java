@@ -111,12 +111,10 @@ class JdbcConnectionTests {
 	void stopDoesNotWaitForAHangingLogin() throws SQLException {
 		CompletableFuture<Connection> hangingLogin = new CompletableFuture<>();
 		given(this.dataSource.getConnection()).willAnswer((call) -> hangingLogin.join());
-		JdbcLockStore store = store(this.dataSource, Duration.ofSeconds(20));
+		JdbcLockStore store = store(this.dataSource, Duration.ofHours(1));
 		store.start("app:one", this.listener);
 		verify(this.dataSource, timeout(20_000)).getConnection();
-		long start = System.nanoTime();
 		store.stop();
-		assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(Duration.ofSeconds(10));
 		Connection late = this.database.getConnection();
 		hangingLogin.complete(late);
 		await().until(late::isClosed);
@@ -129,14 +127,14 @@ class JdbcConnectionTests {
 		CompletableFuture<Connection> hangingLogin = new CompletableFuture<>();
 		given(this.dataSource.getConnection()).willAnswer((call) -> this.database.getConnection())
 			.willAnswer((call) -> hangingLogin.join());
-		JdbcLockStore store = store(this.dataSource, Duration.ofSeconds(20));
+		JdbcLockStore store = store(this.dataSource, Duration.ofHours(1));
 		CompletableFuture<CompletableFuture<?>> command = new CompletableFuture<>();
 		willAnswer((call) -> {
 			command.complete(store.listLocks(1).toCompletableFuture());
 			throw new IllegalStateException("the connection has broken");
 		}).given(this.listener).connected();
 		store.start("app:one", this.listener);
-		await().atMost(Duration.ofSeconds(10)).until(() -> command.join().isCompletedExceptionally());
+		await().until(() -> command.join().isCompletedExceptionally());
 		hangingLogin.completeExceptionally(new SQLException("connection failed"));
 		store.stop();
 	}

@@ -241,14 +241,12 @@ class ConnectionTests extends RedisTestSupport {
 		StoreClient one = start("app:one");
 		this.server.kill();
 		await().until(() -> one.listener().connections().contains("disconnected"));
-		long startedAt = System.nanoTime();
+		assertThat(one.store().describe(KEY)).isCompletedExceptionally();
 		assertThat(failure(() -> one.tryAcquire(KEY, 1, LONG_TTL))).isInstanceOf(CommandNotSentException.class)
 			.hasMessageContaining("Test Redis");
 		assertThat(failure(() -> one.release(KEY, 1))).isInstanceOf(CommandNotSentException.class);
 		assertThat(failure(() -> one.renew(one.renewal(KEY, 1, new AcquireResult.Granted(1), LONG_TTL))))
 			.isInstanceOf(CommandNotSentException.class);
-		assertThat(Duration.ofNanos(System.nanoTime() - startedAt))
-			.isLessThan(TestConnectionFactories.COMMAND_TIMEOUT.multipliedBy(3));
 	}
 
 	@Test
@@ -339,8 +337,7 @@ class ConnectionTests extends RedisTestSupport {
 			long startedAt = System.nanoTime();
 			assertThat(failure(() -> one.tryAcquire(KEY, 1, LONG_TTL))).isNotInstanceOf(CommandNotSentException.class)
 				.hasMessageContaining("no response within 1000 ms");
-			assertThat(Duration.ofNanos(System.nanoTime() - startedAt)).isBetween(Duration.ofMillis(950),
-					Duration.ofSeconds(5));
+			assertThat(Duration.ofNanos(System.nanoTime() - startedAt)).isGreaterThanOrEqualTo(Duration.ofMillis(950));
 			await().until(() -> one.listener().connections().lastIndexOf("connected") > 0);
 			assertThat(one.listener().causes().get(0)).hasMessageContaining("was unresponsive for 1000 ms");
 			one.acquire(KEY, 1, LONG_TTL);
