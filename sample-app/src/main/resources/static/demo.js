@@ -172,7 +172,8 @@ function renderEventList(list, events) {
 			row = append(list, 'li');
 			['b', 'span', 'time'].forEach((tag) => append(row, tag));
 		}
-		row.className = type;
+		// Finding a lock held by another instance is routine, unlike other failures.
+		row.className = detail.endsWith('HELD') ? 'held' : type;
 		row.title = detail;
 		[type, key, formatTime(timestamp)].forEach((text, column) => row.children[column].textContent = text);
 	});
