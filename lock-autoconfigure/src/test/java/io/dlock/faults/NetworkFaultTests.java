@@ -42,44 +42,44 @@ class NetworkFaultTests {
 
 	private final TcpProxy network = this.applications.proxy(this.redis);
 
-	private final TestApplication far = this.applications.node("far", this.network).connected();
+	private final TestApplication proxied = this.applications.node("proxied", this.network).connected();
 
-	private final TestApplication near = this.applications.node("near", this.redis).connected();
+	private final TestApplication direct = this.applications.node("direct", this.redis).connected();
 
 	@Test
 	void partitionedHolderLosesLeaseBeforeKeyExpires() throws Exception {
-		Lease lease = this.far.lock("orders").acquire();
-		CompletableFuture<Lease> waiting = this.near.request("orders");
-		this.applications.awaitEvent("near", EventType.LISTENING, "orders");
+		Lease lease = this.proxied.lock("orders").acquire();
+		CompletableFuture<Lease> waiting = this.direct.request("orders");
+		this.applications.awaitEvent("direct", EventType.LISTENING, "orders");
 		this.network.freeze();
 
 		await("the key has expired").until(() -> !this.redis.lock("orders").contains(" " + lease.fencingToken()));
 		assertThat(lease.isValid()).isFalse();
 		Lease next = await(waiting);
-		assertThat(this.applications.events("far", EventType.LOST, "orders"))
+		assertThat(this.applications.events("proxied", EventType.LOST, "orders"))
 			.as("published before the next holder acquired the lock")
 			.hasSize(1);
 		this.network.pass();
-		this.far.lock("other").acquire().close();
+		this.proxied.lock("other").acquire().close();
 		assertThat(next.isValid()).isTrue();
 		next.close();
 	}
 
 	@Test
 	void partitionedWaiterTimesOutAndRecovers() throws Exception {
-		Lease lease = this.near.lock("orders").acquire();
-		CompletableFuture<Lease> endless = this.far.request("orders");
-		this.applications.awaitEvent("far", EventType.LISTENING, "orders");
+		Lease lease = this.direct.lock("orders").acquire();
+		CompletableFuture<Lease> endless = this.proxied.request("orders");
+		this.applications.awaitEvent("proxied", EventType.LISTENING, "orders");
 		this.network.freeze();
 
 		long from = System.nanoTime();
 		assertThatExceptionOfType(LockStoreUnavailableException.class)
-			.isThrownBy(() -> this.far.lock("orders").tryAcquire(Duration.ofSeconds(2)));
+			.isThrownBy(() -> this.proxied.lock("orders").tryAcquire(Duration.ofSeconds(2)));
 		assertThat(millisSince(from)).isBetween(2000L, 7000L);
 		endless.cancel(false);
 		this.network.pass();
 
-		CompletableFuture<Lease> waiting = this.far.request("orders");
+		CompletableFuture<Lease> waiting = this.proxied.request("orders");
 		lease.close();
 		await(waiting).close();
 	}
@@ -89,9 +89,9 @@ class NetworkFaultTests {
 	void waiterWithBrokenSubscriptionMissesNoGrant() throws Exception {
 		Duration ttl = Duration.ofSeconds(30);
 		for (int i = 0; i < 5; i++) {
-			Lease lease = this.near.lock("orders", ttl).acquire();
-			CompletableFuture<Lease> waiting = this.far.lock("orders", ttl).acquireAsync();
-			await("far waits").until(() -> this.redis.waiting("orders").startsWith("far"));
+			Lease lease = this.direct.lock("orders", ttl).acquire();
+			CompletableFuture<Lease> waiting = this.proxied.lock("orders", ttl).acquireAsync();
+			await("proxied waits").until(() -> this.redis.waiting("orders").startsWith("proxied"));
 			this.redis.cli("CLIENT", "KILL", "TYPE", "pubsub");
 			lease.close();
 			assertThat(waiting).succeedsWithin(Duration.ofSeconds(9)).satisfies(Lease::close);
@@ -101,19 +101,19 @@ class NetworkFaultTests {
 	/** A notification only makes the instance query Redis. */
 	@Test
 	void forgedNotificationsHaveNoEffect() throws Exception {
-		Lease lease = this.near.lock("orders").acquire();
-		CompletableFuture<Lease> waiting = this.far.request("orders");
-		this.applications.awaitEvent("far", EventType.LISTENING, "orders");
+		Lease lease = this.direct.lock("orders").acquire();
+		CompletableFuture<Lease> waiting = this.proxied.request("orders");
+		this.applications.awaitEvent("proxied", EventType.LISTENING, "orders");
 		String waiter = this.redis.cli("HKEYS", "dlock:{orders}:waiting");
 		for (String message : List.of(waiter.substring(waiter.lastIndexOf(':') + 1) + " dlock:{orders}",
 				"1 dlock:{none}", "99999999999999999999 dlock:{orders}", "1 other:{orders}", "1 dlock:{orders}:queue",
 				"-1 dlock:{orders}", "nonsense", "")) {
-			for (TestApplication receiver : List.of(this.near, this.far)) {
+			for (TestApplication receiver : List.of(this.direct, this.proxied)) {
 				this.redis.cli("PUBLISH", "dlock:grants:" + receiver.locks().instanceId(), message);
 			}
 		}
-		this.near.lock("reports").acquire().close();
-		this.far.lock("reports").acquire().close();
+		this.direct.lock("reports").acquire().close();
+		this.proxied.lock("reports").acquire().close();
 		assertThat(lease.isValid()).isTrue();
 		assertThat(waiting).isNotDone();
 		lease.close();
@@ -125,7 +125,7 @@ class NetworkFaultTests {
 	@Test
 	void acquireWhenReplyIsLostIsRetriedWithSameGrantId() throws Exception {
 		this.network.replies().drop();
-		CompletableFuture<Lease> waiting = this.far.request("orders");
+		CompletableFuture<Lease> waiting = this.proxied.request("orders");
 		awaitInRedis("dlock:{orders}");
 		String granted = this.redis.lock("orders");
 		this.network.cut();
@@ -138,7 +138,7 @@ class NetworkFaultTests {
 	@Test
 	void tryAcquireWhenReplyIsLostLeavesNoLock() {
 		this.network.replies().drop();
-		CompletableFuture<Optional<Lease>> attempt = this.far.lock("orders", LONG_TTL).tryAcquireAsync();
+		CompletableFuture<Optional<Lease>> attempt = this.proxied.lock("orders", LONG_TTL).tryAcquireAsync();
 		awaitInRedis("dlock:{orders}");
 		this.network.rejectConnections();
 		assertUnavailable(attempt);
@@ -151,7 +151,7 @@ class NetworkFaultTests {
 	@Test
 	void tryAcquireThatArrivesAfterTimeoutLeavesNoLock() {
 		this.network.commands().hold();
-		assertUnavailable(this.far.lock("orders", LONG_TTL).tryAcquireAsync());
+		assertUnavailable(this.proxied.lock("orders", LONG_TTL).tryAcquireAsync());
 		this.network.pass();
 
 		awaitInRedis("dlock:{orders}:fence");
@@ -161,9 +161,9 @@ class NetworkFaultTests {
 	@Test
 	void releaseWhenReplyIsLostIsRetriedSafely() throws Exception {
 		CommandRecorder recorder = this.applications.record(this.redis);
-		Lease lease = this.far.lock("orders").acquire();
-		CompletableFuture<Lease> waiting = this.near.request("orders");
-		this.applications.awaitEvent("near", EventType.LISTENING, "orders");
+		Lease lease = this.proxied.lock("orders").acquire();
+		CompletableFuture<Lease> waiting = this.direct.request("orders");
+		this.applications.awaitEvent("direct", EventType.LISTENING, "orders");
 		this.network.replies().drop();
 		long from = System.nanoTime();
 		lease.close();
@@ -172,7 +172,7 @@ class NetworkFaultTests {
 		this.network.cut();
 
 		awaitReleases(recorder, 2);
-		assertThat(this.near.locks().holder("orders"))
+		assertThat(this.direct.locks().holder("orders"))
 			.hasValueSatisfying((holder) -> assertThat(holder.fencingToken()).isEqualTo(next.fencingToken()));
 		assertThat(next.isValid()).isTrue();
 		next.close();
@@ -181,14 +181,14 @@ class NetworkFaultTests {
 	@Test
 	@Tag("slow")
 	void renewalWhenReplyIsLostDoesNotExtendLease() throws Exception {
-		Lease lease = this.far.lock("orders").acquire();
+		Lease lease = this.proxied.lock("orders").acquire();
 		TestApplications.awaitRenewal(lease);
 		this.network.replies().drop();
 		Duration remaining = lease.remaining();
 		awaitRenewalInRedis();
 		assertThat(lease.remaining()).isLessThan(remaining);
 		await("the lease is invalid").until(() -> !lease.isValid());
-		this.applications.awaitEvent("far", EventType.LOST, "orders");
+		this.applications.awaitEvent("proxied", EventType.LOST, "orders");
 		this.network.cut();
 	}
 

@@ -33,7 +33,7 @@ import static org.awaitility.Awaitility.await;
 /**
  * Tests for {@link DistributedLock}.
  */
-class DistributedLockTests extends TwoInstances {
+class DistributedLockTests extends TwoInstancesTestSupport {
 
 	// Owned by the thread
 

@@ -15,7 +15,7 @@ import static org.awaitility.Awaitility.await;
 /**
  * Tests for {@link Lease}.
  */
-class LeaseTests extends TwoInstances {
+class LeaseTests extends TwoInstancesTestSupport {
 
 	@Test
 	void leaseCanBeClosedByAnyThread() throws Exception {

@@ -31,7 +31,7 @@ import static org.awaitility.Awaitility.await;
 /**
  * Tests for {@link LockRegistry} and {@link LeaseGroup}.
  */
-class LockRegistryTests extends TwoInstances {
+class LockRegistryTests extends TwoInstancesTestSupport {
 
 	private static final Duration LONG = Duration.ofSeconds(20);
 

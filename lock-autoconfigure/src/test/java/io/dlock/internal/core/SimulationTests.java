@@ -27,7 +27,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 class SimulationTests {
 
-	private static final int WALKS = Integer.getInteger("dlock.test.walks", 500);
+	private static final int SIMULATIONS = Integer.getInteger("simulations", 500);
 
 	private static final Logger LOG = (Logger) LoggerFactory.getLogger("io.dlock.internal.core");
 
@@ -46,22 +46,22 @@ class SimulationTests {
 	@CsvSource({ "0, true", "20, true", "5, false" })
 	@Tag("slow")
 	void randomInterleavingsViolateNoRule(int lossPercent, boolean notifies) {
-		walk(new Simulation.Conditions(lossPercent, false, notifies));
+		assertNoViolations(new Simulation.Conditions(lossPercent, false, notifies));
 	}
 
 	/** A faster variant of the previous test, for the default build. */
 	@Test
 	void lossyNetworkViolatesNoRule() {
-		walk(new Simulation.Conditions(5, false, true));
+		assertNoViolations(new Simulation.Conditions(5, false, true));
 	}
 
 	@Test
 	void dataLossAffectsOnlyMutualExclusion() {
-		walk(new Simulation.Conditions(5, true, true));
+		assertNoViolations(new Simulation.Conditions(5, true, true));
 	}
 
-	private static void walk(Simulation.Conditions conditions) {
-		for (long seed = 0; seed < WALKS; seed++) {
+	private static void assertNoViolations(Simulation.Conditions conditions) {
+		for (long seed = 0; seed < SIMULATIONS; seed++) {
 			Simulation simulation = new Simulation(seed, conditions, null);
 			List<Violation> violations;
 			try {
@@ -79,13 +79,13 @@ class SimulationTests {
 	@CsvSource({ "SET_WITHOUT_NX, EXCLUSION", "RELEASE_WITHOUT_COMPARE, EXCLUSION", "WAKE_UP_BY_PUSH_ONLY, WAITING",
 			"NO_CLEAN_UP_AFTER_A_TIMEOUT, LEFTOVERS" })
 	void checkerDetectsSeededBug(SeededBug bug, Rule broken) {
-		assertThat(walks(bug).filter((violation) -> violation.rule() == broken).findFirst())
-			.as("violations caused by %s in %d simulations", bug, WALKS)
+		assertThat(violationsCausedBy(bug).filter((violation) -> violation.rule() == broken).findFirst())
+			.as("violations caused by %s in %d simulations", bug, SIMULATIONS)
 			.isPresent();
 	}
 
-	private static Stream<Violation> walks(SeededBug bug) {
-		return Stream.iterate(0L, (seed) -> seed < WALKS, (seed) -> seed + 1)
+	private static Stream<Violation> violationsCausedBy(SeededBug bug) {
+		return Stream.iterate(0L, (seed) -> seed < SIMULATIONS, (seed) -> seed + 1)
 			.flatMap((seed) -> new Simulation(seed, new Simulation.Conditions(20, false, true), bug).run().stream());
 	}
 

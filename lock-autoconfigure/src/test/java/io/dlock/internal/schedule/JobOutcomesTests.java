@@ -89,11 +89,11 @@ class JobOutcomesTests {
 		ScheduledExecution execution = runner.claim().orElseThrow();
 		this.instances.forEach(Instance::disconnect);
 		end(execution, State.SUCCEEDED);
-		pass(outage);
+		advanceClock(outage);
 		observer.reconnect();
 		assertWaitsFor(observer, lag);
 		runner.reconnect();
-		pass(1);
+		advanceClock(1);
 		assertThat(observer.states()).containsExactly(State.SUCCEEDED);
 		assertThat(observer.claim()).isEmpty();
 		assertThat(output).doesNotContain(CRASH);
@@ -107,11 +107,11 @@ class JobOutcomesTests {
 		ScheduledExecution execution = runner.claim().orElseThrow();
 		runner.disconnect();
 		end(execution, State.SUCCEEDED);
-		pass(40);
+		advanceClock(40);
 		Instance observer = start("observer");
 		assertWaitsFor(observer, lag);
 		runner.reconnect();
-		pass(1);
+		advanceClock(1);
 		assertThat(observer.states()).containsExactly(State.SUCCEEDED);
 	}
 
@@ -121,7 +121,7 @@ class JobOutcomesTests {
 		crash(start("runner"));
 		observer.denied = true;
 		observer.disconnect();
-		pass(40);
+		advanceClock(40);
 		observer.reconnect();
 		assertWaitsFor(observer, 35);
 	}
@@ -132,7 +132,7 @@ class JobOutcomesTests {
 		crash(start("runner"));
 		for (int outage = 0; outage < 2; outage++) {
 			observer.disconnect();
-			pass(12);
+			advanceClock(12);
 			observer.reconnect();
 			assertWaitsFor(observer, 8);
 		}
@@ -143,7 +143,7 @@ class JobOutcomesTests {
 		Instance first = start("first");
 		Instance second = start("second");
 		crash(start("runner"));
-		pass(11);
+		advanceClock(11);
 		assertWaitsFor(first, 2);
 		assertThat(first.claim().orElseThrow().execution().attempt()).isEqualTo(2);
 		for (Instance instance : List.of(first, second, first)) {
@@ -159,10 +159,10 @@ class JobOutcomesTests {
 		Instance observer = start("observer");
 		crash(start("runner"));
 		observer.disconnect();
-		pass(300);
+		advanceClock(300);
 		observer.reconnect();
 		assertWaitsFor(observer, bound - 2);
-		pass(2);
+		advanceClock(2);
 		assertThat(observer.states()).containsExactly(State.FAILED);
 		assertThat(start("newcomer").states()).as("adopts the verdict").containsExactly(State.FAILED);
 		assertThat(observer.claim().orElseThrow().execution().attempt()).isEqualTo(2);
@@ -174,12 +174,12 @@ class JobOutcomesTests {
 		this.policy = new JobPolicy(1, Duration.ofSeconds(30), MisfirePolicy.SKIP);
 		Instance observer = start("observer");
 		crash(start("runner"));
-		pass(60);
+		advanceClock(60);
 		assertWaitsFor(observer, 2);
-		pass(27);
+		advanceClock(27);
 		assertThat(observer.states()).containsExactly(State.FAILED);
 		assertThat(observer.claim()).isEmpty();
-		pass(2);
+		advanceClock(2);
 		assertThat(observer.claim().orElseThrow().execution().attempt()).isEqualTo(2);
 	}
 
@@ -192,7 +192,7 @@ class JobOutcomesTests {
 							Duration.ofDays(1)))
 			.join();
 		observer.poll();
-		pass(11);
+		advanceClock(11);
 		observer.poll();
 		assertThat(output).containsOnlyOnce("failed on web-1. ").containsOnlyOnce("failed on web-2. ");
 	}
@@ -205,16 +205,16 @@ class JobOutcomesTests {
 		ScheduledExecution execution = runner.claim().orElseThrow();
 		this.instances.forEach(Instance::disconnect);
 		end(execution, State.SUCCEEDED);
-		pass(12);
+		advanceClock(12);
 		observer.reconnect();
 		assertWaitsFor(observer, 2);
 		ScheduledExecution next = observer.claim().orElseThrow();
 		assertThat(next.execution().attempt()).isOne();
 		runner.reconnect();
-		pass(5);
+		advanceClock(5);
 		runner.poll();
 		end(next, State.SUCCEEDED);
-		pass(60);
+		advanceClock(60);
 		assertThat(observer.states()).containsExactly(State.SUCCEEDED, State.SUCCEEDED);
 		assertThat(output).doesNotContain(CRASH);
 	}
@@ -227,7 +227,7 @@ class JobOutcomesTests {
 		ScheduledExecution execution = runner.claim().orElseThrow();
 		runner.disconnect();
 		end(execution, State.SUCCEEDED);
-		pass(11);
+		advanceClock(11);
 		assertWaitsFor(observer, 2);
 		end(observer.claim().orElseThrow(), State.SUCCEEDED);
 		runner.reconnect();
@@ -242,7 +242,7 @@ class JobOutcomesTests {
 		ScheduledExecution execution = runner.claim().orElseThrow();
 		runner.disconnect();
 		end(execution, State.SUCCEEDED);
-		pass(11);
+		advanceClock(11);
 		observer.pause();
 		runner.reconnect();
 		runner.poll();
@@ -254,7 +254,7 @@ class JobOutcomesTests {
 		Instance observer = start("observer");
 		exceedMaxHold(observer);
 		assertThat(observer.claim()).as("the lock is kept until its TTL ends").isEmpty();
-		pass(30);
+		advanceClock(30);
 		assertThat(observer.poll().history().executions().get(0).detail()).contains("MAX_HOLD_EXCEEDED");
 		assertThat(observer.claim().orElseThrow().execution().attempt()).isEqualTo(2);
 		assertThat(output).doesNotContain(CRASH);
@@ -266,7 +266,7 @@ class JobOutcomesTests {
 		ScheduledExecution execution = exceedMaxHold(observer);
 		observer.cancel();
 		end(execution, State.FAILED);
-		pass(30);
+		advanceClock(30);
 		assertThat(observer.states()).containsExactly(State.ABANDONED);
 		assertThat(observer.claim()).isEmpty();
 	}
@@ -281,7 +281,7 @@ class JobOutcomesTests {
 	private ScheduledExecution exceedMaxHold(Instance observer) {
 		this.options = LockOptions.defaults().withMaxHold(Duration.ofSeconds(15));
 		ScheduledExecution execution = start("runner").claim().orElseThrow();
-		pass(16);
+		advanceClock(16);
 		await().until(() -> observer.states().equals(List.of(State.FAILED)));
 		return execution;
 	}
@@ -292,10 +292,10 @@ class JobOutcomesTests {
 		Instance observer = start("observer");
 		assertThat(runner.claim()).isPresent();
 		runner.disconnect();
-		pass(12);
+		advanceClock(12);
 		await().until(() -> runner.metadataSent);
 		runner.reconnect();
-		pass(1);
+		advanceClock(1);
 		assertThat(observer.poll().history().executions().get(0).detail()).contains("EXPIRED");
 	}
 
@@ -318,10 +318,10 @@ class JobOutcomesTests {
 		runner.disconnect();
 		observer.cancel();
 		end(execution, end);
-		pass(seconds);
+		advanceClock(seconds);
 		observer.pause();
 		runner.reconnect();
-		pass(1);
+		advanceClock(1);
 		runner.poll();
 		assertThat(observer.states()).containsExactly(expected);
 	}
@@ -333,7 +333,7 @@ class JobOutcomesTests {
 		Instance observer = start("observer");
 		ScheduledExecution execution = runner.claim().orElseThrow();
 		observer.cancel();
-		pass(11);
+		advanceClock(11);
 		end(observer.claim("ann").orElseThrow(), State.SUCCEEDED);
 		runner.poll();
 		assertThat(observer.states()).containsExactly(State.SUCCEEDED, State.CANCELLING);
@@ -353,7 +353,7 @@ class JobOutcomesTests {
 			end(instance.claim().orElseThrow(), State.SUCCEEDED);
 		}
 		instance.disconnect();
-		pass(40);
+		advanceClock(40);
 		assertThat(instance.claim()).isEmpty();
 		instance.reconnect();
 		assertThat(instance.claim()).isEmpty();
@@ -368,7 +368,7 @@ class JobOutcomesTests {
 			assertThat(state.history().executions()).extracting(JobExecution::state).containsExactly(State.UNKNOWN);
 			assertThat(state.firstDueTime(observer.task)).as("not overdue").isAfter(state.now());
 			assertThat(observer.claim()).isEmpty();
-			pass(1);
+			advanceClock(1);
 		}
 	}
 
@@ -382,7 +382,7 @@ class JobOutcomesTests {
 		execution.lease().close();
 	}
 
-	private void pass(int seconds) {
+	private void advanceClock(int seconds) {
 		this.time.advance(Duration.ofSeconds(seconds));
 	}
 

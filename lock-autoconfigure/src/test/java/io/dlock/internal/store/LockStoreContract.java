@@ -13,7 +13,7 @@ import io.dlock.LossReason;
 import io.dlock.internal.store.LockStore.LockListing;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.RenewRequest;
-import io.dlock.testing.UnusualNames;
+import io.dlock.testing.UnusualKeys;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -30,13 +30,13 @@ public abstract class LockStoreContract {
 	/**
 	 * A TTL that is short enough to wait for, but does not expire prematurely under load.
 	 */
-	public static final Duration SHORT = Duration.ofMillis(500);
+	public static final Duration SHORT_TTL = Duration.ofMillis(500);
 
 	/** Longer than a few commands take. */
 	static final Duration MOMENT = Duration.ofSeconds(1);
 
 	/** A TTL that does not expire during a test. */
-	public static final Duration LONG = Duration.ofMinutes(1);
+	public static final Duration LONG_TTL = Duration.ofMinutes(1);
 
 	protected static final String KEY = "orders:42";
 
@@ -92,13 +92,13 @@ public abstract class LockStoreContract {
 	@Test
 	void describeReturnsHolder() {
 		assertThat(this.two.holder(KEY)).isEmpty();
-		AcquireResult.Granted granted = this.one.acquire(KEY, 7, LONG);
+		AcquireResult.Granted granted = this.one.acquire(KEY, 7, LONG_TTL);
 		assertThat(this.two.holder(KEY)).hasValueSatisfying((holder) -> {
 			assertThat(holder.key()).isEqualTo(KEY);
 			assertThat(holder.instanceId()).isEqualTo("app:one");
 			assertThat(GrantId.of(holder)).hasToString("app:one:7");
 			assertThat(holder.fencingToken()).isEqualTo(granted.token());
-			assertThat(holder.remaining()).isPositive().isLessThanOrEqualTo(LONG);
+			assertThat(holder.remaining()).isPositive().isLessThanOrEqualTo(LONG_TTL);
 		});
 		this.one.release(KEY, 7);
 		assertThat(this.two.holder(KEY)).isEmpty();
@@ -106,37 +106,37 @@ public abstract class LockStoreContract {
 
 	@Test
 	void acquireIsIdempotent() {
-		AcquireResult first = this.one.acquire(KEY, 1, LONG);
-		assertThat(this.one.acquire(KEY, 1, LONG)).isEqualTo(first);
-		assertThat(this.one.tryAcquire(KEY, 1, LONG)).isEqualTo(first);
+		AcquireResult first = this.one.acquire(KEY, 1, LONG_TTL);
+		assertThat(this.one.acquire(KEY, 1, LONG_TTL)).isEqualTo(first);
+		assertThat(this.one.tryAcquire(KEY, 1, LONG_TTL)).isEqualTo(first);
 	}
 
 	@Test
 	void acquireByHolderRestartsTtl() {
-		this.one.acquire(KEY, 1, LONG);
+		this.one.acquire(KEY, 1, LONG_TTL);
 		this.store.passTime(MOMENT);
-		assertThat(remaining()).isLessThanOrEqualTo(LONG.minus(MOMENT));
-		this.one.acquire(KEY, 1, LONG);
-		assertThat(remaining()).isGreaterThan(LONG.minus(MOMENT));
+		assertThat(remaining()).isLessThanOrEqualTo(LONG_TTL.minus(MOMENT));
+		this.one.acquire(KEY, 1, LONG_TTL);
+		assertThat(remaining()).isGreaterThan(LONG_TTL.minus(MOMENT));
 	}
 
 	@Test
 	void acquireWithSecondIdOfHolderWaitsForRelease() {
-		this.one.acquire(KEY, 1, LONG);
-		assertThat(this.one.tryAcquire(KEY, 2, LONG)).isInstanceOf(AcquireResult.Held.class);
-		assertThat(this.one.queue(KEY, 2, LONG).holder()).isEqualTo("app:one");
+		this.one.acquire(KEY, 1, LONG_TTL);
+		assertThat(this.one.tryAcquire(KEY, 2, LONG_TTL)).isInstanceOf(AcquireResult.Held.class);
+		assertThat(this.one.queue(KEY, 2, LONG_TTL).holder()).isEqualTo("app:one");
 		this.one.release(KEY, 1);
 		this.one.awaitNotification(KEY, 2);
-		assertThat(this.one.tryAcquire(KEY, 2, LONG)).isInstanceOf(AcquireResult.Granted.class);
+		assertThat(this.one.tryAcquire(KEY, 2, LONG_TTL)).isInstanceOf(AcquireResult.Granted.class);
 	}
 
 	// Single attempts
 
 	@Test
 	void tryAcquireDoesNotEnterQueue() {
-		this.one.acquire(KEY, 1, LONG);
-		this.two.tryAcquire(KEY, 1, LONG);
-		assertThat(this.three.queue(KEY, 1, LONG).position()).isEqualTo(1);
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.two.tryAcquire(KEY, 1, LONG_TTL);
+		assertThat(this.three.queue(KEY, 1, LONG_TTL).position()).isEqualTo(1);
 		this.one.release(KEY, 1);
 		this.three.awaitNotification(KEY, 1);
 		assertThat(this.two.listener().notifications()).isEmpty();
@@ -144,87 +144,87 @@ public abstract class LockStoreContract {
 
 	@Test
 	void tryAcquireDoesNotOvertakeWaiter() {
-		this.one.acquire(KEY, 1, SHORT);
-		this.two.queue(KEY, 1, LONG);
-		this.store.passTime(SHORT);
-		assertThat(this.three.tryAcquire(KEY, 1, LONG)).isInstanceOfSatisfying(AcquireResult.Held.class,
+		this.one.acquire(KEY, 1, SHORT_TTL);
+		this.two.queue(KEY, 1, LONG_TTL);
+		this.store.passTime(SHORT_TTL);
+		assertThat(this.three.tryAcquire(KEY, 1, LONG_TTL)).isInstanceOfSatisfying(AcquireResult.Held.class,
 				(held) -> assertThat(held.holder()).isEqualTo("app:two"));
 		this.two.awaitNotification(KEY, 1);
 	}
 
 	@Test
 	void tryAcquireIgnoresStoppedWaiter() {
-		this.one.acquire(KEY, 1, SHORT);
+		this.one.acquire(KEY, 1, SHORT_TTL);
 		this.two.queue(KEY, 1, this.store.stoppedWaiterTtl());
 		stop(this.two);
-		this.store.passTime(SHORT);
-		assertThat(this.three.tryAcquire(KEY, 1, LONG)).isInstanceOf(AcquireResult.Granted.class);
+		this.store.passTime(SHORT_TTL);
+		assertThat(this.three.tryAcquire(KEY, 1, LONG_TTL)).isInstanceOf(AcquireResult.Granted.class);
 	}
 
 	/** A late notification can make an instance release a grant twice. */
 	@Test
 	void duplicateReleaseDoesNotFreeRetainedLock() {
-		this.one.acquire(KEY, 1, LONG);
-		this.one.releaseWithRetention(KEY, 1, LONG);
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.one.releaseWithRetention(KEY, 1, LONG_TTL);
 		this.one.release(KEY, 1);
-		assertThat(this.two.tryAcquire(KEY, 1, LONG)).isInstanceOf(AcquireResult.Held.class);
+		assertThat(this.two.tryAcquire(KEY, 1, LONG_TTL)).isInstanceOf(AcquireResult.Held.class);
 	}
 
 	// Waiting
 
 	@Test
 	void waitersAreQueuedInRequestOrder() {
-		this.one.acquire(KEY, 1, LONG);
-		AcquireResult.Queued second = this.two.queue(KEY, 1, LONG);
+		this.one.acquire(KEY, 1, LONG_TTL);
+		AcquireResult.Queued second = this.two.queue(KEY, 1, LONG_TTL);
 		assertThat(second.position()).isEqualTo(1);
 		assertThat(second.holder()).isEqualTo("app:one");
-		assertThat(second.remaining()).isPositive().isLessThanOrEqualTo(LONG.plusMillis(1));
+		assertThat(second.remaining()).isPositive().isLessThanOrEqualTo(LONG_TTL.plusMillis(1));
 		assertThat(second.notified()).isEqualTo(this.store.notifies());
-		assertThat(this.three.queue(KEY, 1, LONG).position()).isEqualTo(2);
+		assertThat(this.three.queue(KEY, 1, LONG_TTL).position()).isEqualTo(2);
 	}
 
 	@Test
 	void releaseHandsOverToFirstWaiterAndNotifiesIt() {
-		this.one.acquire(KEY, 1, LONG);
-		this.two.queue(KEY, 1, LONG);
-		this.three.queue(KEY, 1, LONG);
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.two.queue(KEY, 1, LONG_TTL);
+		this.three.queue(KEY, 1, LONG_TTL);
 		this.one.release(KEY, 1);
 		this.two.awaitNotification(KEY, 1);
-		assertThat(this.three.queue(KEY, 1, LONG).position()).isEqualTo(1);
+		assertThat(this.three.queue(KEY, 1, LONG_TTL).position()).isEqualTo(1);
 		assertThat(this.three.listener().notifications()).isEmpty();
-		this.two.acquire(KEY, 1, LONG);
+		this.two.acquire(KEY, 1, LONG_TTL);
 	}
 
 	@Test
 	void handoverUsesTtlOfWaiter() {
-		this.one.acquire(KEY, 1, LONG);
-		this.two.queue(KEY, 1, SHORT);
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.two.queue(KEY, 1, SHORT_TTL);
 		this.one.release(KEY, 1);
 		this.two.awaitNotification(KEY, 1);
 		assertThat(this.three.holder(KEY))
-			.hasValueSatisfying((holder) -> assertThat(holder.remaining()).isLessThanOrEqualTo(SHORT));
-		this.store.passTime(SHORT);
+			.hasValueSatisfying((holder) -> assertThat(holder.remaining()).isLessThanOrEqualTo(SHORT_TTL));
+		this.store.passTime(SHORT_TTL);
 		assertThat(this.three.holder(KEY)).isEmpty();
 	}
 
 	@Test
 	void acquireWhenLockHasExpiredHandsOverToFirstWaiter() {
-		this.one.acquire(KEY, 1, SHORT);
-		this.two.queue(KEY, 1, LONG);
-		this.three.queue(KEY, 1, LONG);
-		this.store.passTime(SHORT);
-		assertThat(this.three.queue(KEY, 1, LONG).holder()).isEqualTo("app:two");
+		this.one.acquire(KEY, 1, SHORT_TTL);
+		this.two.queue(KEY, 1, LONG_TTL);
+		this.three.queue(KEY, 1, LONG_TTL);
+		this.store.passTime(SHORT_TTL);
+		assertThat(this.three.queue(KEY, 1, LONG_TTL).holder()).isEqualTo("app:two");
 		this.two.awaitNotification(KEY, 1);
-		this.two.acquire(KEY, 1, LONG);
+		this.two.acquire(KEY, 1, LONG_TTL);
 	}
 
 	@Test
 	void grantRemovesWaiterFromQueue() {
-		this.one.acquire(KEY, 1, SHORT);
-		this.two.queue(KEY, 1, LONG);
-		this.store.passTime(SHORT);
-		this.two.acquire(KEY, 1, LONG);
-		assertThat(this.three.queue(KEY, 1, LONG).position()).isEqualTo(1);
+		this.one.acquire(KEY, 1, SHORT_TTL);
+		this.two.queue(KEY, 1, LONG_TTL);
+		this.store.passTime(SHORT_TTL);
+		this.two.acquire(KEY, 1, LONG_TTL);
+		assertThat(this.three.queue(KEY, 1, LONG_TTL).position()).isEqualTo(1);
 		this.two.release(KEY, 1);
 		this.three.awaitNotification(KEY, 1);
 		assertThat(this.two.listener().notifications()).isEmpty();
@@ -232,11 +232,11 @@ public abstract class LockStoreContract {
 
 	@Test
 	void releaseRemovesWaiterFromQueue() {
-		this.one.acquire(KEY, 1, LONG);
-		this.two.queue(KEY, 1, LONG);
-		this.three.queue(KEY, 1, LONG);
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.two.queue(KEY, 1, LONG_TTL);
+		this.three.queue(KEY, 1, LONG_TTL);
 		this.two.release(KEY, 1);
-		assertThat(this.three.queue(KEY, 1, LONG).position()).isEqualTo(1);
+		assertThat(this.three.queue(KEY, 1, LONG_TTL).position()).isEqualTo(1);
 		this.one.release(KEY, 1);
 		this.three.awaitNotification(KEY, 1);
 		assertThat(this.two.listener().notifications()).isEmpty();
@@ -244,10 +244,10 @@ public abstract class LockStoreContract {
 
 	@Test
 	void handoverSkipsExpiredWaiter() {
-		this.one.acquire(KEY, 1, LONG);
-		this.two.queue(KEY, 1, SHORT);
-		this.three.queue(KEY, 1, LONG);
-		this.store.passTime(SHORT.plusMillis(50));
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.two.queue(KEY, 1, SHORT_TTL);
+		this.three.queue(KEY, 1, LONG_TTL);
+		this.store.passTime(SHORT_TTL.plusMillis(50));
 		this.one.release(KEY, 1);
 		this.three.awaitNotification(KEY, 1);
 		assertThat(this.two.listener().notifications()).isEmpty();
@@ -256,21 +256,21 @@ public abstract class LockStoreContract {
 	@Test
 	void resendingRequestKeepsWaiterInQueue() {
 		Duration ttl = MOMENT.multipliedBy(2);
-		this.one.acquire(KEY, 1, LONG);
+		this.one.acquire(KEY, 1, LONG_TTL);
 		this.two.queue(KEY, 1, ttl);
 		this.store.passTime(MOMENT);
 		this.two.queue(KEY, 1, ttl);
 		this.store.passTime(MOMENT);
-		this.store.passTime(SHORT);
+		this.store.passTime(SHORT_TTL);
 		this.one.release(KEY, 1);
 		this.two.awaitNotification(KEY, 1);
 	}
 
 	@Test
 	void handoverSkipsStoppedWaiter() {
-		this.one.acquire(KEY, 1, LONG);
+		this.one.acquire(KEY, 1, LONG_TTL);
 		this.two.queue(KEY, 1, this.store.stoppedWaiterTtl());
-		this.three.queue(KEY, 1, LONG);
+		this.three.queue(KEY, 1, LONG_TTL);
 		stop(this.two);
 		this.one.release(KEY, 1);
 		this.three.awaitNotification(KEY, 1);
@@ -280,21 +280,21 @@ public abstract class LockStoreContract {
 
 	@Test
 	void releaseAffectsOnlyGivenGrant() {
-		this.one.acquire(KEY, 1, LONG);
-		this.two.queue(KEY, 1, LONG);
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.two.queue(KEY, 1, LONG_TTL);
 		this.two.release(KEY, 2);
 		this.three.release(KEY, 1);
 		this.one.release(KEY, 2);
 		assertThat(this.three.holder(KEY))
 			.hasValueSatisfying((holder) -> assertThat(GrantId.of(holder)).hasToString("app:one:1"));
-		assertThat(this.two.queue(KEY, 1, LONG).position()).isEqualTo(1);
+		assertThat(this.two.queue(KEY, 1, LONG_TTL).position()).isEqualTo(1);
 	}
 
 	@Test
 	void longestWaitingRequestIsQueuedFirst() {
-		this.one.acquire(KEY, 1, LONG);
-		this.two.queue(KEY, 1, LONG);
-		assertThat(this.three.sendAcquire(KEY, 1, LONG, MOMENT)).isInstanceOfSatisfying(AcquireResult.Queued.class,
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.two.queue(KEY, 1, LONG_TTL);
+		assertThat(this.three.sendAcquire(KEY, 1, LONG_TTL, MOMENT)).isInstanceOfSatisfying(AcquireResult.Queued.class,
 				(queued) -> assertThat(queued.position()).isEqualTo(1));
 		this.one.release(KEY, 1);
 		this.three.awaitNotification(KEY, 1);
@@ -304,35 +304,35 @@ public abstract class LockStoreContract {
 
 	@Test
 	void renewRestartsTtl() {
-		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG);
+		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG_TTL);
 		this.store.passTime(MOMENT);
-		assertThat(remaining()).isLessThanOrEqualTo(LONG.minus(MOMENT));
-		assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, LONG))).isEqualTo(new RenewResult.Renewed());
-		assertThat(remaining()).isGreaterThan(LONG.minus(MOMENT));
+		assertThat(remaining()).isLessThanOrEqualTo(LONG_TTL.minus(MOMENT));
+		assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, LONG_TTL))).isEqualTo(new RenewResult.Renewed());
+		assertThat(remaining()).isGreaterThan(LONG_TTL.minus(MOMENT));
 	}
 
 	@Test
 	void renewWhenExpiredReturnsLost() {
-		AcquireResult.Granted granted = this.one.acquire(KEY, 1, SHORT);
-		this.store.passTime(SHORT);
-		assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, SHORT))).isInstanceOfSatisfying(
+		AcquireResult.Granted granted = this.one.acquire(KEY, 1, SHORT_TTL);
+		this.store.passTime(SHORT_TTL);
+		assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, SHORT_TTL))).isInstanceOfSatisfying(
 				RenewResult.Lost.class, (lost) -> assertThat(lost.reason()).isEqualTo(LossReason.DELETED));
 		assertThat(this.one.holder(KEY)).isEmpty();
 	}
 
 	@Test
 	void renewWhenHeldByAnotherInstanceReturnsLost() {
-		AcquireResult.Granted granted = this.one.acquire(KEY, 1, SHORT);
-		this.store.passTime(SHORT);
-		this.two.acquire(KEY, 5, LONG);
-		assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, SHORT)))
+		AcquireResult.Granted granted = this.one.acquire(KEY, 1, SHORT_TTL);
+		this.store.passTime(SHORT_TTL);
+		this.two.acquire(KEY, 5, LONG_TTL);
+		assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, SHORT_TTL)))
 			.isEqualTo(new RenewResult.Lost(LossReason.TAKEN_OVER, "held by app:two"));
 	}
 
 	@Test
 	void renewWithOlderTokenReturnsLost() {
-		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG);
-		RenewRequest older = new RenewRequest(this.one.grant(KEY, 1), granted.token() - 1, LONG);
+		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG_TTL);
+		RenewRequest older = new RenewRequest(this.one.grant(KEY, 1), granted.token() - 1, LONG_TTL);
 		assertThat(this.one.renew(older)).isInstanceOfSatisfying(RenewResult.Lost.class, (lost) -> {
 			assertThat(lost.reason()).isEqualTo(LossReason.TAKEN_OVER);
 			assertThat(lost.detail()).contains("app:one");
@@ -342,8 +342,8 @@ public abstract class LockStoreContract {
 	@Test
 	void concurrentRenewalsHaveIndividualResults() {
 		List<RenewRequest> requests = IntStream.range(0, 250).mapToObj((i) -> {
-			AcquireResult.Granted granted = this.one.acquire(KEY + i, i, LONG);
-			return this.one.renewal(KEY + i, i, granted, LONG);
+			AcquireResult.Granted granted = this.one.acquire(KEY + i, i, LONG_TTL);
+			return this.one.renewal(KEY + i, i, granted, LONG_TTL);
 		}).toList();
 		this.one.release(KEY + 120, 120);
 		var sent = requests.stream().map(this.one.store()::renew).toList();
@@ -354,23 +354,23 @@ public abstract class LockStoreContract {
 
 	@Test
 	void renewAfterDataLossRestoresGrant() {
-		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG);
+		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG_TTL);
 		this.store.loseData();
-		assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, LONG))).isEqualTo(new RenewResult.Renewed());
+		assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, LONG_TTL))).isEqualTo(new RenewResult.Renewed());
 		assertThat(this.two.holder(KEY)).hasValueSatisfying((holder) -> {
 			assertThat(GrantId.of(holder)).hasToString("app:one:1");
 			assertThat(holder.fencingToken()).isEqualTo(granted.token());
 		});
 		this.one.release(KEY, 1);
-		assertThat(this.two.acquire(KEY, 1, LONG).token()).isGreaterThan(granted.token() + 63);
+		assertThat(this.two.acquire(KEY, 1, LONG_TTL).token()).isGreaterThan(granted.token() + 63);
 	}
 
 	@Test
 	void renewAfterDataLossWhenHeldByAnotherInstanceReturnsLost() {
-		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG);
+		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG_TTL);
 		this.store.loseData();
-		this.two.acquire(KEY, 1, LONG);
-		assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, LONG)))
+		this.two.acquire(KEY, 1, LONG_TTL);
+		assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, LONG_TTL)))
 			.isEqualTo(new RenewResult.Lost(LossReason.TAKEN_OVER, "held by app:two"));
 	}
 
@@ -378,13 +378,13 @@ public abstract class LockStoreContract {
 
 	@Test
 	void revokedLockIsHandedOverOnlyAfterRelease() {
-		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG);
-		this.two.queue(KEY, 1, LONG);
+		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG_TTL);
+		this.two.queue(KEY, 1, LONG_TTL);
 		assertThat(this.three.revoke(KEY, "app:one", 1)).isTrue();
 		this.one.awaitNotification(KEY, 1);
-		assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, LONG)))
+		assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, LONG_TTL)))
 			.isEqualTo(new RenewResult.Lost(LossReason.REVOKED, "the lock was force-released"));
-		assertThat(this.two.queue(KEY, 1, LONG).holder()).isEqualTo("app:one");
+		assertThat(this.two.queue(KEY, 1, LONG_TTL).holder()).isEqualTo("app:one");
 		assertThat(this.three.revoke(KEY, "app:one", 1)).as("again").isTrue();
 		this.one.release(KEY, 1);
 		this.two.awaitNotification(KEY, 1);
@@ -393,11 +393,11 @@ public abstract class LockStoreContract {
 	@Test
 	void revokeAffectsOnlyGivenGrant() {
 		assertThat(this.three.revoke(KEY, "app:one", 1)).as("free").isFalse();
-		AcquireResult.Granted granted = this.one.acquire(KEY, 2, LONG);
-		this.two.queue(KEY, 1, LONG);
+		AcquireResult.Granted granted = this.one.acquire(KEY, 2, LONG_TTL);
+		this.two.queue(KEY, 1, LONG_TTL);
 		assertThat(this.three.revoke(KEY, "app:one", 1)).isFalse();
 		assertThat(this.three.revoke(KEY, "app:two", 1)).isFalse();
-		assertThat(this.one.renew(this.one.renewal(KEY, 2, granted, LONG))).isEqualTo(new RenewResult.Renewed());
+		assertThat(this.one.renew(this.one.renewal(KEY, 2, granted, LONG_TTL))).isEqualTo(new RenewResult.Renewed());
 	}
 
 	// Describing
@@ -407,9 +407,9 @@ public abstract class LockStoreContract {
 		LockStatus free = this.one.describe("free");
 		assertThat(free).isEqualTo(new LockStatus(null, List.of(), Map.of(), free.time()));
 		assertThat(free.time()).isCloseTo(Instant.now(), within(1, ChronoUnit.MINUTES));
-		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG);
-		this.three.queue(KEY, 1, LONG);
-		this.two.queue(KEY, 1, LONG);
+		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG_TTL);
+		this.three.queue(KEY, 1, LONG_TTL);
+		this.two.queue(KEY, 1, LONG_TTL);
 		LockStatus status = this.two.describe(KEY);
 		assertThat(status.holder().fencingToken()).isEqualTo(granted.token());
 		assertThat(status.holder().acquiredAt()).isCloseTo(Instant.now(), within(10, ChronoUnit.SECONDS));
@@ -418,23 +418,23 @@ public abstract class LockStoreContract {
 
 	@Test
 	void describeOmitsExpiredWaiter() {
-		this.one.acquire(KEY, 1, LONG);
-		this.two.queue(KEY, 1, SHORT);
-		this.three.queue(KEY, 1, LONG);
-		this.store.passTime(SHORT.plusMillis(50));
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.two.queue(KEY, 1, SHORT_TTL);
+		this.three.queue(KEY, 1, LONG_TTL);
+		this.store.passTime(SHORT_TTL.plusMillis(50));
 		assertThat(this.one.describe(KEY).waiters()).containsExactly("app:three");
 	}
 
 	@Test
 	void listLocksReturnsHeldLocks() {
 		assertThat(this.two.listLocks(10)).isEqualTo(new LockListing(List.of(), true));
-		UnusualNames.all().forEach((name) -> this.one.acquire(name, 1, LONG));
+		UnusualKeys.all().forEach((name) -> this.one.acquire(name, 1, LONG_TTL));
 		this.one.release("a", 1);
-		this.two.queue(" ", 1, LONG);
+		this.two.queue(" ", 1, LONG_TTL);
 		LockListing found = this.two.listLocks(100);
 		assertThat(found.complete()).isTrue();
 		assertThat(found.locks()).extracting((lock) -> lock.holder().key())
-			.containsExactlyInAnyOrderElementsOf(UnusualNames.all().filter((name) -> !name.equals("a")).toList());
+			.containsExactlyInAnyOrderElementsOf(UnusualKeys.all().filter((name) -> !name.equals("a")).toList());
 		assertThat(found.locks()).filteredOn((lock) -> lock.holder().key().equals(" "))
 			.extracting(LockStatus::waiters)
 			.containsExactly(List.of("app:two"));
@@ -451,7 +451,7 @@ public abstract class LockStoreContract {
 		long last = 0;
 		for (int i = 0; i < 20; i++) {
 			StoreClient client = (i % 2 == 0) ? this.one : this.two;
-			long token = client.acquire(KEY, i, LONG).token();
+			long token = client.acquire(KEY, i, LONG_TTL).token();
 			assertThat(token).isGreaterThan(last);
 			last = token + LockStore.TOKENS_PER_GRANT - 1;
 			client.release(KEY, i);
@@ -460,12 +460,12 @@ public abstract class LockStoreContract {
 
 	@Test
 	void tokensExceedMaxSeenToken() {
-		long future = this.one.acquire(KEY, 1, LONG).token() + 3_600_000_000L;
+		long future = this.one.acquire(KEY, 1, LONG_TTL).token() + 3_600_000_000L;
 		this.two.setMaxSeenToken(future);
-		AcquireResult.Granted granted = this.two.acquire("another", 1, LONG);
+		AcquireResult.Granted granted = this.two.acquire("another", 1, LONG_TTL);
 		assertThat(granted.token()).isEqualTo(future + 1);
 		this.two.release("another", 1);
-		assertThat(this.one.acquire("another", 2, LONG).token()).isEqualTo(future + 1 + LockStore.TOKENS_PER_GRANT);
+		assertThat(this.one.acquire("another", 2, LONG_TTL).token()).isEqualTo(future + 1 + LockStore.TOKENS_PER_GRANT);
 	}
 
 	// Metadata and retention
@@ -537,7 +537,7 @@ public abstract class LockStoreContract {
 		AcquireResult granted = this.one.tryAcquireWithMetadata(KEY, 1, 0, "first");
 		long token = ((AcquireResult.Granted) granted).token();
 		assertThat(this.two.store().revoke(this.one.grant(KEY, 1), StoreClient.metadata(token + 1, "stopped")))
-			.succeedsWithin(LONG);
+			.succeedsWithin(LONG_TTL);
 		for (int i = 0; i < 2; i++) {
 			this.one.releaseWithMetadata(KEY, 1, granted, "fails");
 			assertThat(this.two.describe(KEY).metadata()).containsValue(token + 1 + " stopped");
@@ -551,31 +551,31 @@ public abstract class LockStoreContract {
 	void releaseWithRetentionKeepsLockTaken() {
 		// Longer than a cluster needs to detect that the instance has stopped.
 		Duration retention = Duration.ofSeconds(2);
-		this.one.acquire(KEY, 1, LONG);
+		this.one.acquire(KEY, 1, LONG_TTL);
 		this.one.releaseWithRetention(KEY, 1, retention);
 		stop(this.one);
-		assertThat(this.two.tryAcquire(KEY, 1, LONG)).isInstanceOfSatisfying(AcquireResult.Held.class,
+		assertThat(this.two.tryAcquire(KEY, 1, LONG_TTL)).isInstanceOfSatisfying(AcquireResult.Held.class,
 				(held) -> assertThat(held.holder()).isEqualTo("app:one"));
 		this.store.passTime(retention);
-		assertThat(this.two.tryAcquire(KEY, 2, LONG)).isInstanceOf(AcquireResult.Granted.class);
+		assertThat(this.two.tryAcquire(KEY, 2, LONG_TTL)).isInstanceOf(AcquireResult.Granted.class);
 	}
 
 	@Test
 	void releaseWithRetentionNotifiesWaiters() {
-		this.one.acquire(KEY, 1, LONG);
-		this.two.queue(KEY, 1, LONG);
-		Duration retention = LONG.dividedBy(6); // Allows for a busy machine.
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.two.queue(KEY, 1, LONG_TTL);
+		Duration retention = LONG_TTL.dividedBy(6); // Allows for a busy machine.
 		this.one.releaseWithRetention(KEY, 1, retention);
 		this.two.awaitNotification(KEY, 1);
-		assertThat(this.two.queue(KEY, 1, LONG).remaining()).isLessThanOrEqualTo(retention.plusMillis(1));
+		assertThat(this.two.queue(KEY, 1, LONG_TTL).remaining()).isLessThanOrEqualTo(retention.plusMillis(1));
 	}
 
 	@Test
 	void revokeFreesRetainedLock() {
-		this.one.acquire(KEY, 1, LONG);
-		this.one.releaseWithRetention(KEY, 1, LONG);
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.one.releaseWithRetention(KEY, 1, LONG_TTL);
 		assertThat(this.two.revoke(KEY, "app:one", 0)).isTrue();
-		assertThat(this.two.tryAcquire(KEY, 1, LONG)).isInstanceOf(AcquireResult.Granted.class);
+		assertThat(this.two.tryAcquire(KEY, 1, LONG_TTL)).isInstanceOf(AcquireResult.Granted.class);
 	}
 
 	// Starting and stopping

@@ -14,7 +14,7 @@ public interface StoreFixture {
 	void passTime(Duration time);
 
 	/**
-	 * Expires a lock that was acquired with {@link LockStoreContract#LONG}.
+	 * Expires a lock that was acquired with {@link LockStoreContract#LONG_TTL}.
 	 */
 	void expire(String key);
 
@@ -37,7 +37,7 @@ public interface StoreFixture {
 	 * this only through expiry.
 	 */
 	default Duration stoppedWaiterTtl() {
-		return LockStoreContract.LONG;
+		return LockStoreContract.LONG_TTL;
 	}
 
 }

@@ -74,19 +74,20 @@ class JdbcLockStoreTests {
 		/** Uses the documented statement. */
 		@Test
 		void manualRevocationPreservesMutualExclusion() {
-			AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG);
-			this.two.queue(KEY, 1, LONG);
+			AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG_TTL);
+			this.two.queue(KEY, 1, LONG_TTL);
 			update("revoked = TRUE");
 			this.one.awaitNotification(KEY, 1);
-			assertThat(this.two.queue(KEY, 1, LONG).holder()).isEqualTo("app:one");
-			assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, LONG))).isInstanceOf(RenewResult.Lost.class);
+			assertThat(this.two.queue(KEY, 1, LONG_TTL).holder()).isEqualTo("app:one");
+			assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, LONG_TTL)))
+				.isInstanceOf(RenewResult.Lost.class);
 			this.one.release(KEY, 1);
 			this.two.awaitNotification(KEY, 1);
 		}
 
 		@Test
 		void revocationIsAColumnAndEndsWithTheRelease() {
-			this.one.acquire(KEY, 1, LONG);
+			this.one.acquire(KEY, 1, LONG_TTL);
 			this.two.store().revoke(new GrantId(KEY, "app:one", 1), null).toCompletableFuture().join();
 			assertThat(this.store.database.queryForList("SELECT holder FROM dlock_locks WHERE revoked", String.class))
 				.containsExactly("app:one:1");
@@ -100,19 +101,20 @@ class JdbcLockStoreTests {
 		/** The administrator has overlooked that the lock was already free. */
 		@Test
 		void revocationOfAFreeLockDoesNotAffectTheNextHolder() {
-			this.one.acquire(KEY, 1, LONG);
+			this.one.acquire(KEY, 1, LONG_TTL);
 			this.one.release(KEY, 1);
 			update("revoked = TRUE");
-			AcquireResult.Granted granted = this.two.acquire(KEY, 1, LONG);
-			assertThat(this.two.renew(this.two.renewal(KEY, 1, granted, LONG))).isEqualTo(new RenewResult.Renewed());
+			AcquireResult.Granted granted = this.two.acquire(KEY, 1, LONG_TTL);
+			assertThat(this.two.renew(this.two.renewal(KEY, 1, granted, LONG_TTL)))
+				.isEqualTo(new RenewResult.Renewed());
 		}
 
 		@Test
 		void corruptRowAffectsOnlyItsLock() {
-			this.one.acquire(KEY, 1, LONG);
-			this.one.acquire("another", 2, LONG);
+			this.one.acquire(KEY, 1, LONG_TTL);
+			this.one.acquire("another", 2, LONG_TTL);
 			update("holder = 'someone'");
-			assertThatThrownBy(() -> this.two.tryAcquire(KEY, 1, LONG))
+			assertThatThrownBy(() -> this.two.tryAcquire(KEY, 1, LONG_TTL))
 				.hasCauseInstanceOf(CorruptLockDataException.class)
 				.hasMessageContaining("DELETE FROM dlock_locks WHERE id = '");
 			assertThat(this.two.listLocks(10).locks()).extracting((lock) -> lock.holder().key())
@@ -123,16 +125,16 @@ class JdbcLockStoreTests {
 		void dataFromANewerVersionIsPreserved() {
 			this.store.database.execute("ALTER TABLE dlock_locks ADD COLUMN future VARCHAR(9) DEFAULT 'new'");
 			try {
-				AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG);
-				this.two.queue(KEY, 1, LONG);
+				AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG_TTL);
+				this.two.queue(KEY, 1, LONG_TTL);
 				update("future = 'used', wait_queue = CONCAT(wait_queue, ' urgent')");
-				this.one.renew(this.one.renewal(KEY, 1, granted, LONG));
+				this.one.renew(this.one.renewal(KEY, 1, granted, LONG_TTL));
 				assertThat(this.store.database.queryForObject("SELECT wait_queue FROM dlock_locks", String.class))
 					.endsWith(" urgent");
 				this.two.release(KEY, 1);
 				this.one.release(KEY, 1);
-				this.two.acquire(KEY, 1, LONG);
-				this.two.acquire("another", 2, LONG);
+				this.two.acquire(KEY, 1, LONG_TTL);
+				this.two.acquire("another", 2, LONG_TTL);
 				assertThat(
 						this.store.database.queryForList("SELECT future FROM dlock_locks ORDER BY name", String.class))
 					.containsExactly("new", "used");
@@ -146,28 +148,28 @@ class JdbcLockStoreTests {
 		void rejectedInsertIsNotRetriedIndefinitely() {
 			this.store.database.execute("ALTER TABLE dlock_locks ADD COLUMN strict INT NOT NULL");
 			try {
-				assertThatThrownBy(() -> this.one.tryAcquire(KEY, 1, LONG)).hasMessageMatching("(?is).*strict.*");
+				assertThatThrownBy(() -> this.one.tryAcquire(KEY, 1, LONG_TTL)).hasMessageMatching("(?is).*strict.*");
 			}
 			finally {
 				this.store.database.execute("ALTER TABLE dlock_locks DROP COLUMN strict");
 			}
-			this.one.acquire(KEY, 1, LONG);
+			this.one.acquire(KEY, 1, LONG_TTL);
 		}
 
 		@Test
 		void pollingDoesNotWrite() {
-			this.one.acquire(KEY, 1, LONG);
-			this.two.queue(KEY, 1, LONG);
+			this.one.acquire(KEY, 1, LONG_TTL);
+			this.two.queue(KEY, 1, LONG_TTL);
 			String version = "SELECT version FROM dlock_locks";
 			long before = this.store.database.queryForObject(version, Long.class);
-			this.two.queue(KEY, 1, LONG);
+			this.two.queue(KEY, 1, LONG_TTL);
 			assertThat(this.store.database.queryForObject(version, Long.class)).isEqualTo(before);
 		}
 
 		/** The new version invalidates a write that the database executes late. */
 		@Test
 		void releaseIsWrittenEvenIfItChangesNothing() {
-			this.one.acquire(KEY, 1, LONG);
+			this.one.acquire(KEY, 1, LONG_TTL);
 			this.one.release(KEY, 1);
 			String version = "SELECT version FROM dlock_locks";
 			long before = this.store.database.queryForObject(version, Long.class);
@@ -178,14 +180,14 @@ class JdbcLockStoreTests {
 		/** Simulates a failover to a replica that has missed the latest commits. */
 		@Test
 		void releaseOfALostGrantDoesNotAffectTheNextHolder() {
-			this.one.acquire(KEY, 1, LONG);
+			this.one.acquire(KEY, 1, LONG_TTL);
 			this.one.release(KEY, 1);
 			this.store.database.execute("CREATE TABLE replica AS SELECT * FROM dlock_locks");
-			this.one.acquire(KEY, 2, LONG);
+			this.one.acquire(KEY, 2, LONG_TTL);
 			this.store.loseData();
 			this.store.database.update("INSERT INTO dlock_locks SELECT * FROM replica");
 			this.store.database.execute("DROP TABLE replica");
-			this.two.acquire(KEY, 1, LONG);
+			this.two.acquire(KEY, 1, LONG_TTL);
 			this.one.release(KEY, 2);
 			assertThat(this.one.holder(KEY)).map(LockHolder::instanceId).contains("app:two");
 		}
@@ -197,16 +199,16 @@ class JdbcLockStoreTests {
 		@Test
 		void versionIncreasesWhenTheClockGoesBack() {
 			long later = 9_000_000_000_000_000L;
-			this.one.acquire(KEY, 1, LONG);
+			this.one.acquire(KEY, 1, LONG_TTL);
 			this.store.database.update("UPDATE dlock_locks SET version = " + later);
-			this.two.queue(KEY, 1, LONG);
+			this.two.queue(KEY, 1, LONG_TTL);
 			assertThat(this.store.database.queryForObject("SELECT version FROM dlock_locks", Long.class))
 				.isGreaterThan(later);
 		}
 
 		@Test
 		void expiredRowsAreDeletedInBatches() throws SQLException {
-			this.one.acquire(KEY, 1, LONG);
+			this.one.acquire(KEY, 1, LONG_TTL);
 			this.store.database.batchUpdate(
 					"INSERT INTO dlock_locks (id, name, version, retain_until) VALUES (?, 'old', 1, '2000-01-01 00:00:00')",
 					IntStream.range(0, 1100).mapToObj((i) -> new Object[] { i }).toList());
@@ -235,20 +237,21 @@ class JdbcLockStoreTests {
 		@Test
 		void droppedTableIsRecreated() {
 			this.store.database.execute("DROP TABLE dlock_locks");
-			await().ignoreExceptions().until(() -> this.one.tryAcquire(KEY, 1, LONG) instanceof AcquireResult.Granted);
+			await().ignoreExceptions()
+				.until(() -> this.one.tryAcquire(KEY, 1, LONG_TTL) instanceof AcquireResult.Granted);
 		}
 
 		/** Otherwise a store would never catch up after a slow period. */
 		@Test
 		void timedOutCommandIsNotSent() {
-			this.one.acquire("row1", 1, LONG);
+			this.one.acquire("row1", 1, LONG_TTL);
 			StoreClient shortTimeout = start("app:short", this.store.newStore(Duration.ofMillis(500)));
 			new TransactionTemplate(new DataSourceTransactionManager(this.store.database.getDataSource()))
 				.executeWithoutResult((status) -> {
 					this.store.database.update("UPDATE dlock_locks SET job_state = '' WHERE name = 'row1'");
 					IntStream.range(0, 9)
 						.forEach((i) -> shortTimeout.store()
-							.acquire(shortTimeout.request("row1", i, LONG, Duration.ZERO)));
+							.acquire(shortTimeout.request("row1", i, LONG_TTL, Duration.ZERO)));
 					await().ignoreExceptions()
 						.atMost(Duration.ofSeconds(4))
 						.until(() -> shortTimeout.holder("row3").isEmpty());
@@ -263,7 +266,7 @@ class JdbcLockStoreTests {
 		void concurrentCommandsAreBatched() {
 			int before = this.store.statements.get();
 			List<CompletableFuture<AcquireResult>> results = IntStream.range(0, 300)
-				.mapToObj((i) -> this.one.store().acquire(this.one.request("row" + i, i, LONG, null)))
+				.mapToObj((i) -> this.one.store().acquire(this.one.request("row" + i, i, LONG_TTL, null)))
 				.map(CompletionStage::toCompletableFuture)
 				.toList();
 			assertThat(results.stream().map(CompletableFuture::join))
@@ -276,8 +279,8 @@ class JdbcLockStoreTests {
 		void concurrentInsertsGrantEachLockOnce() {
 			List<AcquireResult> results = IntStream.range(0, 300)
 				.boxed()
-				.flatMap((i) -> Stream.of(this.one.store().acquire(this.one.request("row" + i, i, LONG, null)),
-						this.two.store().acquire(this.two.request("row" + (299 - i), i, LONG, null))))
+				.flatMap((i) -> Stream.of(this.one.store().acquire(this.one.request("row" + i, i, LONG_TTL, null)),
+						this.two.store().acquire(this.two.request("row" + (299 - i), i, LONG_TTL, null))))
 				.toList()
 				.stream()
 				.map((result) -> result.toCompletableFuture().join())
@@ -292,7 +295,7 @@ class JdbcLockStoreTests {
 		void busyLocksDoNotStarveOtherLocks() {
 			AtomicBoolean stopped = new AtomicBoolean();
 			IntStream.range(0, 150).forEach((i) -> describeRepeatedly("row" + i, stopped));
-			assertThat(this.one.tryAcquire(KEY, 1, LONG)).isInstanceOf(AcquireResult.Granted.class);
+			assertThat(this.one.tryAcquire(KEY, 1, LONG_TTL)).isInstanceOf(AcquireResult.Granted.class);
 			stopped.set(true);
 		}
 
@@ -306,16 +309,16 @@ class JdbcLockStoreTests {
 		@Test
 		void openTransactionBlocksOnlyTheRowsItHasLocked() {
 			List<RenewRequest> blocked = IntStream.range(0, 4)
-				.mapToObj((i) -> this.one.renewal("row" + i, i, this.one.acquire("row" + i, i, LONG), LONG))
+				.mapToObj((i) -> this.one.renewal("row" + i, i, this.one.acquire("row" + i, i, LONG_TTL), LONG_TTL))
 				.toList();
-			AcquireResult.Granted granted = this.one.acquire(KEY, 100, LONG);
+			AcquireResult.Granted granted = this.one.acquire(KEY, 100, LONG_TTL);
 			new TransactionTemplate(new DataSourceTransactionManager(this.store.database.getDataSource()))
 				.executeWithoutResult((status) -> {
 					blocked.forEach((row) -> this.store.database
 						.update("UPDATE dlock_locks SET job_state = '' WHERE name = ?", row.id().key()));
 					for (int i = 0; i < 3; i++) {
 						var results = blocked.stream().map(this.one.store()::renew).toList();
-						assertThat(this.one.renew(this.one.renewal(KEY, 100, granted, LONG)))
+						assertThat(this.one.renew(this.one.renewal(KEY, 100, granted, LONG_TTL)))
 							.isEqualTo(new RenewResult.Renewed());
 						results.forEach((result) -> assertThatThrownBy(result.toCompletableFuture()::join)
 							.hasCauseInstanceOf(ConcurrentModificationException.class));
@@ -327,16 +330,16 @@ class JdbcLockStoreTests {
 		/** In MySQL, an insert can also block on a gap lock. */
 		@Test
 		void blockedInsertDoesNotAffectOtherLocks() {
-			AcquireResult.Granted granted = this.one.acquire(KEY, 100, LONG);
+			AcquireResult.Granted granted = this.one.acquire(KEY, 100, LONG_TTL);
 			List<CompletableFuture<AcquireResult>> results = new ArrayList<>();
 			new TransactionTemplate(new DataSourceTransactionManager(this.store.database.getDataSource()))
 				.executeWithoutResult((status) -> {
 					this.store.database.update("INSERT INTO dlock_locks (id, version, name) VALUES (?, 1, 'row0')",
 							JdbcFence.rowId("row0"));
 					IntStream.range(0, 10)
-						.mapToObj((i) -> this.one.store().acquire(this.one.request("row" + i, i, LONG, null)))
+						.mapToObj((i) -> this.one.store().acquire(this.one.request("row" + i, i, LONG_TTL, null)))
 						.forEach((result) -> results.add(result.toCompletableFuture()));
-					assertThat(this.one.renew(this.one.renewal(KEY, 100, granted, LONG)))
+					assertThat(this.one.renew(this.one.renewal(KEY, 100, granted, LONG_TTL)))
 						.isEqualTo(new RenewResult.Renewed());
 					assertThat(results.stream().skip(1).map(CompletableFuture::join))
 						.hasOnlyElementsOfType(AcquireResult.Granted.class);
@@ -386,14 +389,14 @@ class JdbcLockStoreTests {
 			StoreClient four = start("app:four", new JdbcLockStore(
 					new JdbcStoreSettings(shop, "dlock_locks", "dlock_fence", Duration.ofSeconds(5))));
 			SERVER.execute("ALTER USER shop IDENTIFIED BY 'two'");
-			four.acquire(KEY, 1, LONG);
+			four.acquire(KEY, 1, LONG_TTL);
 			SERVER.execute("KILL USER shop");
 			await().until(() -> {
 				four.store().describe(KEY); // Triggers the connection check.
 				return four.listener().causes().toString().contains("Access denied for user 'shop'");
 			});
 			shop.setPassword("two");
-			await().ignoreExceptions().until(() -> four.tryAcquire(KEY, 1, LONG) instanceof AcquireResult.Granted);
+			await().ignoreExceptions().until(() -> four.tryAcquire(KEY, 1, LONG_TTL) instanceof AcquireResult.Granted);
 		}
 
 		/**
@@ -405,7 +408,7 @@ class JdbcLockStoreTests {
 					+ "&useLocalSessionState=true&sessionVariables=autocommit=0";
 			start("app:four", new JdbcLockStore(new JdbcStoreSettings(new DriverManagerDataSource(url, "dlock", ""),
 					"dlock_locks", "dlock_fence", Duration.ofSeconds(5))))
-				.acquire(KEY, 1, LONG);
+				.acquire(KEY, 1, LONG_TTL);
 			assertThat(this.one.holder(KEY)).isPresent();
 		}
 
@@ -468,7 +471,7 @@ class JdbcLockStoreTests {
 		/** For example, an administrator cancels the statement. */
 		@Test
 		void cancelledStatementIsNotAnOutage() {
-			this.one.acquire(KEY, 1, LONG);
+			this.one.acquire(KEY, 1, LONG_TTL);
 			new TransactionTemplate(new DataSourceTransactionManager(this.store.database.getDataSource()))
 				.executeWithoutResult((status) -> {
 					this.store.database.execute("LOCK TABLE dlock_locks");
@@ -489,7 +492,7 @@ class JdbcLockStoreTests {
 				List<StoreClient> clients = List.of(start("app:first", fresh.newStore()),
 						start("app:second", fresh.newStore()));
 				for (int i = 0; i < 20; i++) {
-					AcquireRequest request = clients.get(i % 2).request("new" + i / 2, i, LONG, null);
+					AcquireRequest request = clients.get(i % 2).request("new" + i / 2, i, LONG_TTL, null);
 					clients.get(i % 2).store().acquire(request);
 				}
 				await().until(() -> clients.get(0).holder("new9").isPresent());
@@ -522,13 +525,13 @@ class JdbcLockStoreTests {
 
 		@Test
 		void locksAreAvailableAfterARestart() {
-			this.one.acquire(KEY, 1, LONG);
+			this.one.acquire(KEY, 1, LONG_TTL);
 			SERVER.crash();
 			assertThatThrownBy(() -> this.one.holder(KEY)).isInstanceOf(IllegalStateException.class);
 			SERVER.restart();
 			await().ignoreExceptions()
 				.atMost(Duration.ofSeconds(3))
-				.until(() -> this.one.tryAcquire("another", 2, LONG) instanceof AcquireResult.Granted);
+				.until(() -> this.one.tryAcquire("another", 2, LONG_TTL) instanceof AcquireResult.Granted);
 			await().ignoreExceptions().until(() -> this.two.holder(KEY).isPresent());
 		}
 
@@ -547,7 +550,7 @@ class JdbcLockStoreTests {
 			try {
 				await().until(() -> {
 					int failures = shortTimeout.listener().causes().size();
-					shortTimeout.store().acquire(shortTimeout.request("row" + failures, 1, LONG, null));
+					shortTimeout.store().acquire(shortTimeout.request("row" + failures, 1, LONG_TTL, null));
 					return failures > 4;
 				});
 				assertThat(SERVER.number("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"))
@@ -557,7 +560,7 @@ class JdbcLockStoreTests {
 				SERVER.execute("ALTER SYSTEM RESET synchronous_standby_names", "SELECT pg_reload_conf()");
 			}
 			await().ignoreExceptions()
-				.until(() -> shortTimeout.tryAcquire(KEY, 1, LONG) instanceof AcquireResult.Granted);
+				.until(() -> shortTimeout.tryAcquire(KEY, 1, LONG_TTL) instanceof AcquireResult.Granted);
 			// The response was lost, but the lock was granted.
 			assertThat(shortTimeout.holder("row0")).isPresent();
 			shortTimeout.release("row0", 1);

@@ -29,7 +29,7 @@ final class InMemoryStoreFixture implements StoreFixture {
 
 	@Override
 	public void expire(String key) {
-		passTime(LockStoreContract.LONG);
+		passTime(LockStoreContract.LONG_TTL);
 	}
 
 	@Override
@@ -49,7 +49,7 @@ final class InMemoryStoreFixture implements StoreFixture {
 
 	@Override
 	public Duration stoppedWaiterTtl() {
-		return LockStoreContract.SHORT;
+		return LockStoreContract.SHORT_TTL;
 	}
 
 }

@@ -2,7 +2,7 @@ package io.dlock.internal.store.redis;
 
 import java.util.stream.Stream;
 
-import io.dlock.testing.UnusualNames;
+import io.dlock.testing.UnusualKeys;
 import io.lettuce.core.cluster.SlotHash;
 import org.junit.jupiter.api.Test;
 
@@ -17,7 +17,7 @@ class LockKeysTests {
 
 	@Test
 	void keysOfDifferentLocksAreDistinct() {
-		assertThat(Stream.concat(combinations(), UnusualNames.all())
+		assertThat(Stream.concat(combinations(), UnusualKeys.all())
 			.distinct()
 			.flatMap((name) -> Stream.of(this.keys.all(name)))).doesNotHaveDuplicates().hasSizeGreaterThan(15_000);
 	}

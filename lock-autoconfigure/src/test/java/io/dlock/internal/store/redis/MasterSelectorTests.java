@@ -39,7 +39,7 @@ class MasterSelectorTests {
 	@Test
 	void withoutEpochsSilentSentinelsHaveNoVote() {
 		connectTo("old", UNKNOWN);
-		pass(SECOND);
+		advanceClock(SECOND);
 		report("c", "old", UNKNOWN);
 		assertThat(report("a", "new", UNKNOWN)).isTrue();
 	}
@@ -50,7 +50,7 @@ class MasterSelectorTests {
 		connectTo("old", withEpochs ? 1 : UNKNOWN);
 		report("a", "new", withEpochs ? 2 : UNKNOWN);
 		report("b", "new", withEpochs ? 2 : UNKNOWN);
-		pass(Duration.ofHours(1));
+		advanceClock(Duration.ofHours(1));
 		assertThat(report("c", "old", withEpochs ? 1 : UNKNOWN)).isFalse();
 		assertThat(master()).isEqualTo("new");
 	}
@@ -58,17 +58,17 @@ class MasterSelectorTests {
 	@Test
 	void sentinelThatRestartsWithOutdatedConfigurationIsIgnored() {
 		connectTo("new", 2);
-		pass(Duration.ofHours(1));
+		advanceClock(Duration.ofHours(1));
 		assertThat(report("a", "old", 0)).isFalse();
 	}
 
 	@Test
 	void smallerEpochReplacesUnusableMasterOnlyAfterDemotionTime() {
 		connectTo("gone", 7);
-		pass(SECOND);
+		advanceClock(SECOND);
 		this.selector.connectionFailed(this.now);
 		assertThat(report("a", "rebuilt", 0)).isFalse();
-		pass(MasterSelector.DEMOTION_TIME);
+		advanceClock(MasterSelector.DEMOTION_TIME);
 		this.selector.connectionFailed(this.now);
 		assertThat(report("a", "rebuilt", 0)).isTrue();
 	}
@@ -86,7 +86,7 @@ class MasterSelectorTests {
 	void failoverIsFollowedAfterOnlySentinelThatDisclosedEpochsHasDied() {
 		connectTo("old", UNKNOWN);
 		report("a", "old", 7);
-		pass(MasterSelector.DEMOTION_TIME);
+		advanceClock(MasterSelector.DEMOTION_TIME);
 		report("b", "old", UNKNOWN);
 		report("c", "old", UNKNOWN);
 		report("b", "new", UNKNOWN);
@@ -98,7 +98,7 @@ class MasterSelectorTests {
 	void epochIsKeptWhileSentinelThatReportedItIsBrieflySilent() {
 		connectTo("first", 1);
 		report("a", "first", 3);
-		pass(SECOND);
+		advanceClock(SECOND);
 		report("b", "first", 1);
 		assertThat(report("c", "second", 2)).isFalse();
 	}
@@ -109,7 +109,7 @@ class MasterSelectorTests {
 		report("a", "new", 0);
 		report("b", "new", 0);
 		assertThat(report("c", "new", 0)).isFalse();
-		pass(MasterSelector.DEMOTION_TIME);
+		advanceClock(MasterSelector.DEMOTION_TIME);
 		assertThat(report("a", "new", 0)).isTrue();
 	}
 
@@ -124,18 +124,18 @@ class MasterSelectorTests {
 	@Test
 	void startingInstanceWaitsForDemotionTimeWhenTieCannotBeBroken() {
 		report("a", "old", UNKNOWN);
-		pass(SECOND);
+		advanceClock(SECOND);
 		report("a", "old", UNKNOWN);
 		report("b", "new", UNKNOWN);
 		assertThat(this.selector.isSettled(SECOND, this.now)).isFalse();
-		pass(MasterSelector.DEMOTION_TIME);
+		advanceClock(MasterSelector.DEMOTION_TIME);
 		assertThat(this.selector.isSettled(SECOND, this.now)).isTrue();
 	}
 
 	@Test
 	void masterWhenNoSentinelRespondsReturnsNull() {
 		connectTo("old", 1);
-		pass(SECOND);
+		advanceClock(SECOND);
 		assertThat(this.selector.master(this.now)).isNull();
 	}
 
@@ -154,7 +154,7 @@ class MasterSelectorTests {
 		return this.selector.master(this.now).host();
 	}
 
-	private void pass(Duration time) {
+	private void advanceClock(Duration time) {
 		this.now += time.toNanos();
 	}
 

@@ -24,7 +24,7 @@ import static org.awaitility.Awaitility.await;
 /**
  * Tests for a {@link LockStateMachine} that holds its lock.
  */
-class HandOverAndLossTests {
+class HandoverAndLossTests {
 
 	private final RegistryFixture fixture = new RegistryFixture();
 

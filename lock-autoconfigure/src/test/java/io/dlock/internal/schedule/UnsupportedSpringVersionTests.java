@@ -36,7 +36,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * dlock reads.
  */
 @ExtendWith(OutputCaptureExtension.class)
-class UnknownSpringTests {
+class UnsupportedSpringVersionTests {
 
 	@Test
 	void jobsRunOncePerScheduledTimeWhenSpringFieldsAreRenamed(CapturedOutput output) throws Exception {
@@ -101,7 +101,7 @@ class UnknownSpringTests {
 				"org.springframework.scheduling.config.Task$OutcomeTrackingRunnable", List.of("runnable", "delegate"),
 				"org.springframework.scheduling.support.CronTrigger", List.of("zoneId", "region"));
 
-		private final ClassLoader original = UnknownSpringTests.class.getClassLoader();
+		private final ClassLoader original = UnsupportedSpringVersionTests.class.getClassLoader();
 
 		RenamingClassLoader() {
 			super(ClassLoader.getPlatformClassLoader());

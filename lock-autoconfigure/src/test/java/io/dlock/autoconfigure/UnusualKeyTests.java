@@ -14,7 +14,7 @@ import io.dlock.LossReason;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;
-import io.dlock.testing.UnusualNames;
+import io.dlock.testing.UnusualKeys;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -30,7 +30,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
  * events, exceptions or the log.
  */
 @ExtendWith(OutputCaptureExtension.class)
-class LockNameTests {
+class UnusualKeyTests {
 
 	@RegisterExtension
 	final TestApplications applications = new TestApplications();
@@ -48,7 +48,7 @@ class LockNameTests {
 
 	@Test
 	void lockWithUnusualKeyIsHandedOver() {
-		assertThat(UnusualNames.all()).allSatisfy(this::assertHandedOver);
+		assertThat(UnusualKeys.all()).allSatisfy(this::assertHandedOver);
 	}
 
 	private void assertHandedOver(String name) throws Exception {
@@ -65,8 +65,8 @@ class LockNameTests {
 
 	@Test
 	void lossOfLockWithUnusualKeyIsReported() {
-		List<Lease> leases = UnusualNames.all().map(this::acquireWithShortTtl).toList();
-		UnusualNames.all().forEach((name) -> this.redis.deleteLock(name));
+		List<Lease> leases = UnusualKeys.all().map(this::acquireWithShortTtl).toList();
+		UnusualKeys.all().forEach((name) -> this.redis.deleteLock(name));
 		assertThat(leases).allSatisfy((lost) -> {
 			String name = lost.key();
 			this.one.events().await("Lost " + name);
@@ -81,7 +81,7 @@ class LockNameTests {
 
 	@Test
 	void invalidKeyIsRejected() {
-		assertThat(UnusualNames.invalid()).allSatisfy((name) -> {
+		assertThat(UnusualKeys.invalid()).allSatisfy((name) -> {
 			assertThatIllegalArgumentException().isThrownBy(() -> this.here.obtain(name))
 				.satisfies((ex) -> assertReadable(ex.getMessage()));
 			assertThatIllegalArgumentException().isThrownBy(() -> this.here.joinElection(name));

@@ -28,7 +28,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @ParameterizedClass
 @EnumSource
-abstract class TwoInstances {
+abstract class TwoInstancesTestSupport {
 
 	@RegisterExtension
 	static final RedisStoreFixture REDIS = new RedisStoreFixture();
