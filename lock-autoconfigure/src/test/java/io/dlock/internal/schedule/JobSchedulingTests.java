@@ -109,9 +109,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 		}
 		awaitExecutions("job", 5);
 		closeNodes();
-		List<ExecutionRecorder.Execution> all = this.executions.all();
-		double periods = (all.get(all.size() - 1).startNanos() - all.get(0).startNanos()) / 1e9;
-		assertThat(all.size() - 1.0).isBetween(periods - 1.5, periods + 1.5);
+		this.executions.assertOnePerSecond();
 	}
 
 	@Test

@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Future;
@@ -90,9 +89,7 @@ class ProgrammaticSchedulingTests extends MultiInstanceTestSupport {
 		startTwo(PeriodicTask.class);
 		awaitExecutions("job", 5);
 		closeNodes();
-		List<ExecutionRecorder.Execution> all = this.executions.all();
-		double periods = (all.get(all.size() - 1).startNanos() - all.get(0).startNanos()) / 1e9;
-		assertThat(all.size() - 1.0).isBetween(periods - 1.5, periods + 1.5);
+		this.executions.assertOnePerSecond();
 	}
 
 	@Test
