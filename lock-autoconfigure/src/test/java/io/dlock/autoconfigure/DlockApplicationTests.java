@@ -30,7 +30,7 @@ class DlockApplicationTests {
 	@RegisterExtension
 	final TestApplications applications = new TestApplications();
 
-	private final RedisServer redis = this.applications.closing(RedisServer.start());
+	private final RedisServer redis = this.applications.closeAfterTest(RedisServer.start());
 
 	private final String port = "dlock.port=" + this.redis.port();
 

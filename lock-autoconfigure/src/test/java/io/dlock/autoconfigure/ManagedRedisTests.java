@@ -64,8 +64,8 @@ class ManagedRedisTests {
 	 */
 	@Test
 	void locksWorkWhenScriptsAreRestrictedToOneSlot() throws Exception {
-		RedisServer server = this.applications.closing(RedisServer.startWithSlots("--rename-command", "PUBLISH", "",
-				"--rename-command", "SPUBLISH", "PUBLISH"));
+		RedisServer server = this.applications.closeAfterTest(RedisServer.startWithSlots("--rename-command", "PUBLISH",
+				"", "--rename-command", "SPUBLISH", "PUBLISH"));
 		this.client.clientResources(ClientResources.builder().nettyCustomizer(new NettyCustomizer() {
 
 			@Override
@@ -80,7 +80,7 @@ class ManagedRedisTests {
 	/** Typical for a cluster in Docker or behind NAT. */
 	@Test
 	void locksWorkWhenNodesAnnounceUnreachableAddresses() throws Exception {
-		RedisServer server = this.applications.closing(
+		RedisServer server = this.applications.closeAfterTest(
 				RedisServer.startWithSlots("--cluster-announce-ip", "10.11.12.13", "--cluster-announce-port", "7000"));
 		this.client.clientResources(ClientResources.builder()
 			.socketAddressResolver(MappingSocketAddressResolver.create((name) -> new InetAddress[] { loopback(name) },
@@ -97,7 +97,7 @@ class ManagedRedisTests {
 	/** Envoy's error reply does not make Lettuce fall back to RESP2. */
 	@Test
 	void locksWorkWhenProxyRejectsResp3() throws Exception {
-		RedisServer server = this.applications.closing(RedisServer.start());
+		RedisServer server = this.applications.closeAfterTest(RedisServer.start());
 		server.cli("ACL", "SETUSER", "default", "-hello");
 		this.client.clientOptions(ClientOptions.builder().protocolVersion(ProtocolVersion.RESP2).build());
 		assertLocks(new RedisStandaloneConfiguration(server.host(), server.port()));
@@ -106,14 +106,14 @@ class ManagedRedisTests {
 	/** The application itself is unaffected, because it never subscribes. */
 	@Test
 	void proxyThatClosesOnSubscribeIsReported() {
-		RedisServer server = this.applications.closing(RedisServer.start());
+		RedisServer server = this.applications.closeAfterTest(RedisServer.start());
 		this.client.clientResources(ClientResources.builder().nettyCustomizer(new NettyCustomizer() {
 			@Override
 			public void afterChannelInitialized(Channel channel) {
 				channel.pipeline().addFirst(new NoSubscribers());
 			}
 		}).build());
-		this.applications.share(new LettuceConnectionFactory(
+		this.applications.registerBean(new LettuceConnectionFactory(
 				new RedisStandaloneConfiguration(server.host(), server.port()), this.client.build()));
 		TestApplication application = this.applications.run();
 		Awaitility.await()
@@ -129,7 +129,7 @@ class ManagedRedisTests {
 			.protocolVersion(protocol)
 			.reauthenticateBehavior(ReauthenticateBehavior.ON_NEW_CREDENTIALS)
 			.build());
-		RedisServer server = this.applications.closing(RedisServer.start());
+		RedisServer server = this.applications.closeAfterTest(RedisServer.start());
 		AtomicInteger password = new AtomicInteger();
 		this.client.redisCredentialsProviderFactory(new RedisCredentialsProviderFactory() {
 
@@ -153,8 +153,8 @@ class ManagedRedisTests {
 	}
 
 	private TestApplication start(RedisConfiguration redis) {
-		this.applications.share(new LettuceConnectionFactory(redis, this.client.build()));
-		return this.applications.run().connected();
+		this.applications.registerBean(new LettuceConnectionFactory(redis, this.client.build()));
+		return this.applications.run().awaitConnected();
 	}
 
 	private void assertLocks(RedisConfiguration redis) throws Exception {

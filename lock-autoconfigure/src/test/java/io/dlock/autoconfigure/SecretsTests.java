@@ -90,7 +90,7 @@ class SecretsTests {
 	void sentinelPasswordIsNotExposed(CapturedOutput output) throws Exception {
 		RedisServer redis = redis("--requirepass", SECRET + "1");
 		RedisServer sentinel = this.applications
-			.closing(RedisServer.startSentinel("sentinel monitor mymaster 127.0.0.1 " + redis.port() + " 1",
+			.closeAfterTest(RedisServer.startSentinel("sentinel monitor mymaster 127.0.0.1 " + redis.port() + " 1",
 					"sentinel auth-pass mymaster " + SECRET + "1", "user watcher on >" + SECRET + "2 &* +@all"));
 		Awaitility.await().until(() -> sentinel.cli("INFO", "sentinel").contains("status=ok"));
 		String[] settings = { "dlock.sentinel.nodes=" + sentinel.address(), "dlock.sentinel.username=watcher",
@@ -132,7 +132,7 @@ class SecretsTests {
 	}
 
 	private RedisServer redis(String... arguments) {
-		return this.applications.closing(RedisServer.start(arguments));
+		return this.applications.closeAfterTest(RedisServer.start(arguments));
 	}
 
 	private void assertUnavailable(CapturedOutput output, String reason, String... settings) {

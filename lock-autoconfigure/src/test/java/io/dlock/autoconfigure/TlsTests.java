@@ -73,7 +73,7 @@ class TlsTests {
 			front.routeTo(sentinel);
 			Stream<String> address = Stream.of("dlock.sentinel.nodes=localhost:" + front.port());
 			this.applications.run(Stream.concat(address, bundle(server, client).stream()).toArray(String[]::new))
-				.connected();
+				.awaitConnected();
 		}
 	}
 

@@ -35,7 +35,7 @@ class UnusualKeyTests {
 	@RegisterExtension
 	final TestApplications applications = new TestApplications();
 
-	private final RedisServer redis = this.applications.closing(RedisServer.start());
+	private final RedisServer redis = this.applications.closeAfterTest(RedisServer.start());
 
 	private final TestApplication one = this.applications.run("dlock.port=" + this.redis.port(), "dlock.ttl=60s",
 			"dlock.instance-id=", "spring.application.name=my\u00a0shop");

@@ -42,18 +42,18 @@ class ApplicationFaultTests {
 
 	private final RedisServer redis = this.applications.redis();
 
-	private final TestApplication other = this.applications.node("other", this.redis).connected();
+	private final TestApplication other = this.applications.start("other", this.redis).awaitConnected();
 
 	@Test
 	void locksAreRenewedAndHandedOverWhenExecutorsAreSaturated() throws Exception {
-		TestApplication node = this.applications.node("node", this.redis, BusyThreads.class).connected();
+		TestApplication node = this.applications.start("node", this.redis, BusyThreads.class).awaitConnected();
 		BusyThreads busy = node.bean(BusyThreads.class);
 		busy.fill(node);
 		try {
 			Lease lease = await(node.request("orders"));
 			CompletableFuture<Lease> waiting = this.other.request("orders");
 			this.applications.awaitEvent("other", EventType.LISTENING, "orders");
-			TestApplications.pass(TTL.plusMillis(200));
+			TestApplications.sleep(TTL.plusMillis(200));
 			assertThat(lease.isValid()).isTrue();
 			lease.close();
 			Lease next = await(waiting);
@@ -69,7 +69,7 @@ class ApplicationFaultTests {
 
 	@Test
 	void throwingListenerDoesNotAffectLock() throws Exception {
-		TestApplication node = this.applications.node("node", this.redis, ThrowingListener.class).connected();
+		TestApplication node = this.applications.start("node", this.redis, ThrowingListener.class).awaitConnected();
 		node.lock("orders").acquire().close();
 		Lease lease = await(node.request("orders"));
 		CompletableFuture<LossReason> lost = new CompletableFuture<>();
@@ -81,13 +81,13 @@ class ApplicationFaultTests {
 
 	@Test
 	void blockingListenerDelaysNeitherRenewalsNorLostEvents() throws Exception {
-		TestApplication node = this.applications.node("node", this.redis, BlockingListener.class).connected();
+		TestApplication node = this.applications.start("node", this.redis, BlockingListener.class).awaitConnected();
 		BlockingListener listener = node.bean(BlockingListener.class);
 		try {
 			CompletableFuture<Lease> held = node.request("blocked");
 			listener.blocked.await();
 			Lease lease = node.lock("orders").acquire();
-			TestApplications.pass(TTL.plusMillis(200));
+			TestApplications.sleep(TTL.plusMillis(200));
 			assertThat(node.locks().leases()).extracting(Lease::key).containsExactlyInAnyOrder("blocked", "orders");
 			lease.close();
 			forceRelease("blocked");

@@ -32,10 +32,10 @@ class ApplicationShutdownTests {
 
 	@Test
 	void closeLeavesNoLocksWaitersOrThreads() throws Exception {
-		TestApplication other = this.applications.node("other", this.redis).connected();
+		TestApplication other = this.applications.start("other", this.redis).awaitConnected();
 		Lease imports = other.lock("imports").acquire();
 		NewThreads started = new NewThreads();
-		TestApplication closing = this.applications.node("closing", this.redis).connected();
+		TestApplication closing = this.applications.start("closing", this.redis).awaitConnected();
 		// If the lease were garbage-collected, it would count as leaked and stay held.
 		Lease orders = closing.lock("orders").acquire();
 		closing.lock("reports").lock();
@@ -60,8 +60,8 @@ class ApplicationShutdownTests {
 
 	@Test
 	void contextsWithSameNameAreSeparateInstances() throws Exception {
-		TestApplication one = this.applications.node("twin", this.redis).connected();
-		TestApplication other = this.applications.node("twin", this.redis).connected();
+		TestApplication one = this.applications.start("twin", this.redis).awaitConnected();
+		TestApplication other = this.applications.start("twin", this.redis).awaitConnected();
 		try (Lease lease = one.lock("orders").acquire()) {
 			assertThat(other.lock("orders").tryAcquire()).isEmpty();
 			assertThat(other.locks().holder("orders")).get().returns(one.locks().instanceId(), LockHolder::instanceId);

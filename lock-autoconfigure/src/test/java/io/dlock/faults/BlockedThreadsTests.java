@@ -37,7 +37,7 @@ class BlockedThreadsTests {
 
 	private final TestApplicationProcess process = this.applications.process("process",
 			List.of("-Djava.util.concurrent.ForkJoinPool.common.parallelism=" + POOL_SIZE),
-			TestApplications.at(this.redis));
+			TestApplications.storeProperties(this.redis));
 
 	@Test
 	void failoverSucceedsWhenCommonPoolIsBlocked() throws Exception {

@@ -147,7 +147,7 @@ final class FailoverLoad implements AutoCloseable {
 			while (this.recent.size() > RECENT_LOCKS) {
 				release(this.recent.remove());
 			}
-			TestApplications.pass(Duration.ofMillis(KEY_INTERVAL_MILLIS));
+			TestApplications.sleep(Duration.ofMillis(KEY_INTERVAL_MILLIS));
 		}
 
 		private void contend() throws InterruptedException {
@@ -157,7 +157,7 @@ final class FailoverLoad implements AutoCloseable {
 			if (connected) {
 				FailoverLoad.this.maxWaitMillis.accumulateAndGet(TestApplications.millisSince(startedAt), Math::max);
 			}
-			TestApplications.pass(Duration.ofMillis(KEY_INTERVAL_MILLIS));
+			TestApplications.sleep(Duration.ofMillis(KEY_INTERVAL_MILLIS));
 			release(lease);
 		}
 

@@ -124,7 +124,7 @@ class JobFaultsTests {
 	private void start() {
 		int clockAhead = 400 * (this.started % 3 - 1);
 		this.processes.add(this.applications.process(
-				"node" + ++this.started, List.of(), TestApplications.at(this.redis.port(),
+				"node" + ++this.started, List.of(), TestApplications.storeProperties(this.redis.port(),
 						"clock-ahead=" + clockAhead + "ms", "spring.lifecycle.timeout-per-shutdown-phase=100ms"),
 				TestScheduling.class, Jobs.class));
 	}
@@ -140,12 +140,12 @@ class JobFaultsTests {
 	private void injectFaults() {
 		long end = System.nanoTime() + DURATION.dividedBy(3).toNanos();
 		while (System.nanoTime() < end) {
-			TestApplications.pass(Duration.ofMillis(this.random.nextInt(2000)));
+			TestApplications.sleep(Duration.ofMillis(this.random.nextInt(2000)));
 			TestApplicationProcess victim = this.processes.get(this.random.nextInt(3));
 			int fault = this.random.nextInt(4);
 			if (fault > 1) {
 				victim.pause();
-				TestApplications.pass(Duration.ofMillis(500 + this.random.nextInt(2500)));
+				TestApplications.sleep(Duration.ofMillis(500 + this.random.nextInt(2500)));
 				victim.resume();
 				continue;
 			}
@@ -198,7 +198,7 @@ class JobFaultsTests {
 
 		/** Occasionally takes longer than the period. */
 		private static void work() {
-			TestApplications.pass(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1500)));
+			TestApplications.sleep(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1500)));
 		}
 
 	}

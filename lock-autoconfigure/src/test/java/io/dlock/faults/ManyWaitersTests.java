@@ -42,7 +42,7 @@ class ManyWaitersTests {
 	@Test
 	void fiveThousandWaitersCostFewCommandsPerHandover() throws Exception {
 		List<TestApplicationProcess> processes = List.of(process("one"), process("two"), process("three"));
-		TestApplication holder = this.applications.node("holder", this.redis);
+		TestApplication holder = this.applications.start("holder", this.redis);
 		Lease lease = holder.lock("orders").acquire();
 		CommandRecorder recorder = this.applications.record(this.redis);
 		List<CompletableFuture<?>> tasks = new ArrayList<>();
@@ -101,7 +101,7 @@ class ManyWaitersTests {
 			served.countDown();
 		};
 		for (int i = 0; i < THREADS; i++) {
-			if (VirtualThreads.exist()) {
+			if (VirtualThreads.isSupported()) {
 				VirtualThreads.start(work);
 			}
 			else {

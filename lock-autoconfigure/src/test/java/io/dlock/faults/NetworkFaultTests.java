@@ -42,16 +42,16 @@ class NetworkFaultTests {
 
 	private final TcpProxy network = this.applications.proxy(this.redis);
 
-	private final TestApplication proxied = this.applications.node("proxied", this.network).connected();
+	private final TestApplication proxied = this.applications.start("proxied", this.network).awaitConnected();
 
-	private final TestApplication direct = this.applications.node("direct", this.redis).connected();
+	private final TestApplication direct = this.applications.start("direct", this.redis).awaitConnected();
 
 	@Test
 	void partitionedHolderLosesLeaseBeforeKeyExpires() throws Exception {
 		Lease lease = this.proxied.lock("orders").acquire();
 		CompletableFuture<Lease> waiting = this.direct.request("orders");
 		this.applications.awaitEvent("direct", EventType.LISTENING, "orders");
-		this.network.freeze();
+		this.network.pause();
 
 		await("the key has expired").until(() -> !this.redis.lock("orders").contains(" " + lease.fencingToken()));
 		assertThat(lease.isValid()).isFalse();
@@ -59,7 +59,7 @@ class NetworkFaultTests {
 		assertThat(this.applications.events("proxied", EventType.LOST, "orders"))
 			.as("published before the next holder acquired the lock")
 			.hasSize(1);
-		this.network.pass();
+		this.network.resume();
 		this.proxied.lock("other").acquire().close();
 		assertThat(next.isValid()).isTrue();
 		next.close();
@@ -70,14 +70,14 @@ class NetworkFaultTests {
 		Lease lease = this.direct.lock("orders").acquire();
 		CompletableFuture<Lease> endless = this.proxied.request("orders");
 		this.applications.awaitEvent("proxied", EventType.LISTENING, "orders");
-		this.network.freeze();
+		this.network.pause();
 
 		long from = System.nanoTime();
 		assertThatExceptionOfType(LockStoreUnavailableException.class)
 			.isThrownBy(() -> this.proxied.lock("orders").tryAcquire(Duration.ofSeconds(2)));
 		assertThat(millisSince(from)).isBetween(2000L, 7000L);
 		endless.cancel(false);
-		this.network.pass();
+		this.network.resume();
 
 		CompletableFuture<Lease> waiting = this.proxied.request("orders");
 		lease.close();
@@ -91,7 +91,7 @@ class NetworkFaultTests {
 		for (int i = 0; i < 5; i++) {
 			Lease lease = this.direct.lock("orders", ttl).acquire();
 			CompletableFuture<Lease> waiting = this.proxied.lock("orders", ttl).acquireAsync();
-			await("proxied waits").until(() -> this.redis.waiting("orders").startsWith("proxied"));
+			await("proxied waits").until(() -> this.redis.waiters("orders").startsWith("proxied"));
 			this.redis.cli("CLIENT", "KILL", "TYPE", "pubsub");
 			lease.close();
 			assertThat(waiting).succeedsWithin(Duration.ofSeconds(9)).satisfies(Lease::close);
@@ -144,7 +144,7 @@ class NetworkFaultTests {
 		assertUnavailable(attempt);
 		assertThat(isInRedis("dlock:{orders}")).isTrue();
 
-		this.network.pass();
+		this.network.resume();
 		assertReleasedBeforeExpiry();
 	}
 
@@ -152,7 +152,7 @@ class NetworkFaultTests {
 	void tryAcquireThatArrivesAfterTimeoutLeavesNoLock() {
 		this.network.commands().hold();
 		assertUnavailable(this.proxied.lock("orders", LONG_TTL).tryAcquireAsync());
-		this.network.pass();
+		this.network.resume();
 
 		awaitInRedis("dlock:{orders}:fence");
 		assertReleasedBeforeExpiry();

@@ -53,14 +53,15 @@ class PlannedFailoverTests {
 	private void assertGuaranteesHold(int replicas, Consumer<SentinelSet> failover) throws Exception {
 		try (SentinelSet set = SentinelSet.start(replicas)) {
 			set.delayDemotion();
-			List<String> properties = TestApplications.at(set.masterName(), set.nodes().toArray(String[]::new));
+			List<String> properties = TestApplications.storeProperties(set.masterName(),
+					set.nodes().toArray(String[]::new));
 			FailoverLoad load = new FailoverLoad(properties);
 			try (load) {
 				await().until(load.start()::isWorking);
 				await().until(load.start()::isWorking);
 				for (int i = 0; i < FAILOVERS; i++) {
 					CompletableFuture<Void> replaced = CompletableFuture.runAsync(() -> failover.accept(set));
-					TestApplications.pass(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1200)));
+					TestApplications.sleep(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1200)));
 					try (FailoverLoad.Instance newcomer = load.start()) {
 						TestApplications.await(replaced);
 						await().until(newcomer::isWorking);

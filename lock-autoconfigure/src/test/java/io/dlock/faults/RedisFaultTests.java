@@ -43,21 +43,21 @@ class RedisFaultTests {
 	private final RedisServer redis = this.applications.redis("--key-load-delay", "1000",
 			"--loading-process-events-interval-bytes", "1024");
 
-	private final TestApplication node = this.applications.node("node", this.redis).connected();
+	private final TestApplication node = this.applications.start("node", this.redis).awaitConnected();
 
 	@Test
 	@Tag("slow")
 	void connectsWhenRuntimeImageLacksExtendedSocketOptions() {
 		RedisServer redis = this.applications.redis();
 		this.applications.process("jlink", redis, "--limit-modules", "java.se,jdk.unsupported")
-			.call((node) -> node.connected().name());
+			.call((node) -> node.awaitConnected().name());
 	}
 
 	// Restarts
 
 	@Test
 	void holderRestoresLockWhenRedisRestartsEmpty() throws Exception {
-		TestApplication waiter = this.applications.node("waiter", this.redis);
+		TestApplication waiter = this.applications.start("waiter", this.redis);
 		Lease lease = this.node.lock("orders").acquire();
 		CompletableFuture<Lease> waiting = waiter.request("orders");
 		this.applications.awaitEvent("waiter", EventType.LISTENING, "orders");
@@ -68,7 +68,7 @@ class RedisFaultTests {
 		assertThat(this.redis.lock("orders")).contains(" " + lease.fencingToken());
 		assertThat(this.redis.fence("orders")).isGreaterThanOrEqualTo(fence);
 		assertThat(lease.isValid()).isTrue();
-		await("waiter requeued").until(() -> this.redis.waiting("orders").startsWith("waiter"));
+		await("waiter requeued").until(() -> this.redis.waiters("orders").startsWith("waiter"));
 		assertThat(waiting).isNotDone();
 		lease.close();
 		await(waiting).close();
@@ -78,13 +78,13 @@ class RedisFaultTests {
 	void holderLosesLockWhenItReconnectsTooLateAfterRestart() throws Exception {
 		this.applications.redisLosesWrites();
 		TcpProxy network = this.applications.proxy(this.redis);
-		TestApplication holder = this.applications.node("holder", network);
+		TestApplication holder = this.applications.start("holder", network);
 		Lease lease = holder.lock("orders").acquire();
 		network.rejectConnections();
 		this.redis.restart();
 		Lease next = this.node.lock("orders").acquire();
 
-		network.pass();
+		network.resume();
 		long reconnectedAt = System.nanoTime();
 		assertThat(this.applications.awaitEvent("holder", EventType.LOST, "orders").reason())
 			.isEqualTo(LossReason.TAKEN_OVER.name());
@@ -105,9 +105,9 @@ class RedisFaultTests {
 		this.redis.pause();
 		for (int i = 0; i < 20; i++) {
 			CompletableFuture<?> unused = this.node.lock("k" + i, ttl).tryAcquireAsync();
-			TestApplications.pass(Duration.ofMillis(50));
+			TestApplications.sleep(Duration.ofMillis(50));
 		}
-		TestApplications.pass(ttl);
+		TestApplications.sleep(ttl);
 		this.redis.resume();
 		await("released long before the TTL ends").atMost(ttl.minusMillis(200))
 			.until(() -> TestApplications.leftovers(this.redis).isEmpty());
@@ -117,7 +117,7 @@ class RedisFaultTests {
 	@Tag("slow")
 	void pausedRedisIsNotFloodedWithRetries() throws Exception {
 		Lease held = this.node.lock("orders").acquire();
-		TestApplication other = this.applications.node("other", this.redis);
+		TestApplication other = this.applications.start("other", this.redis);
 		CompletableFuture<Lease> waiting = other.request("orders");
 		this.applications.awaitEvent("other", EventType.LISTENING, "orders");
 		CommandRecorder recorder = this.applications.record(this.redis);
@@ -125,7 +125,7 @@ class RedisFaultTests {
 
 		this.redis.pause();
 		CompletableFuture<Optional<Lease>> pending = this.node.lock("other").tryAcquireAsync(Duration.ofSeconds(10));
-		TestApplications.pass(Duration.ofSeconds(3));
+		TestApplications.sleep(Duration.ofSeconds(3));
 		this.redis.resume();
 		await(pending).orElseThrow().close();
 

@@ -36,14 +36,14 @@ class SentinelFaultTests {
 	@Test
 	void locksSurviveFailoverWhenMasterIsKilled() throws Exception {
 		SentinelSet set = this.applications.sentinels();
-		TestApplication holder = this.applications.node("holder", set).connected();
-		TestApplication waiter = this.applications.node("waiter", set).connected();
+		TestApplication holder = this.applications.start("holder", set).awaitConnected();
+		TestApplication waiter = this.applications.start("waiter", set).awaitConnected();
 		Leadership leadership = holder.locks().joinElection("adm");
 		await("leadership").until(leadership::isLeader);
 		Lease lease = holder.lock("orders").acquire();
 		CompletableFuture<Lease> waiting = waiter.request("orders");
 		this.applications.awaitEvent("waiter", EventType.LISTENING, "orders");
-		await("replicated").until(() -> set.replicas().get(0).waiting("orders").startsWith("waiter"));
+		await("replicated").until(() -> set.replicas().get(0).waiters("orders").startsWith("waiter"));
 
 		RedisServer killed = set.killMaster();
 		await("failover").until(() -> set.currentMaster() != killed);
@@ -76,11 +76,11 @@ class SentinelFaultTests {
 		TcpProxy hanging = this.applications.proxy(set.sentinels().get(0));
 		String dead = "127.0.0.1:" + RedisServer.freePort();
 		TestApplication node = this.applications
-			.node("node",
-					TestApplications.at(set.masterName(), dead, "127.0.0.1:" + hanging.port(), set.nodes().get(1),
-							set.nodes().get(2)))
-			.connected();
-		hanging.freeze();
+			.start("node",
+					TestApplications.storeProperties(set.masterName(), dead, "127.0.0.1:" + hanging.port(),
+							set.nodes().get(1), set.nodes().get(2)))
+			.awaitConnected();
+		hanging.pause();
 		RedisServer killed = set.killMaster();
 		await("failover").until(() -> set.currentMaster() != killed);
 		try (Lease lease = node.lock("orders").acquire()) {
@@ -91,7 +91,7 @@ class SentinelFaultTests {
 	@Test
 	void failoverIsFollowedWhenMasterHangs() throws Exception {
 		SentinelSet set = this.applications.sentinels();
-		TestApplication node = this.applications.node("node", set).connected();
+		TestApplication node = this.applications.start("node", set).awaitConnected();
 		RedisServer former = set.currentMaster();
 		former.pause();
 		try {
@@ -110,7 +110,7 @@ class SentinelFaultTests {
 	@ValueSource(strings = { "0", "1" })
 	void acquisitionsSucceedThroughoutPlannedFailover(String minReplicas) throws Exception {
 		SentinelSet set = this.applications.sentinels();
-		TestApplication node = this.applications.node("node", set).connected();
+		TestApplication node = this.applications.start("node", set).awaitConnected();
 		Duration ttl = Duration.ofSeconds(4);
 		Lease lease = node.lock("held", ttl).acquire();
 		RedisServer former = set.currentMaster();

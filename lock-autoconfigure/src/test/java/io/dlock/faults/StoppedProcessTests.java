@@ -41,9 +41,9 @@ class StoppedProcessTests {
 	private final RedisServer redis = this.applications.redis();
 
 	private final TestApplicationProcess process = this.applications.process("process", List.of(),
-			this.applications.at(this.redis), Orders.class);
+			this.applications.storeProperties(this.redis), Orders.class);
 
-	private final TestApplication node = this.applications.node("node", this.redis).connected();
+	private final TestApplication node = this.applications.start("node", this.redis).awaitConnected();
 
 	@Test
 	void waiterTakesOverAfterTtlWhenHolderIsKilled() throws Exception {
@@ -86,7 +86,7 @@ class StoppedProcessTests {
 	@Test
 	void shutdownDoesNotWaitForWorkerThatCalledExit() {
 		TestApplicationProcess exiting = this.applications.process("exiting", List.of(),
-				TestApplications.at(this.redis.port()), Exiting.class);
+				TestApplications.storeProperties(this.redis.port()), Exiting.class);
 		exiting.call((node) -> {
 			node.context().registerShutdownHook();
 			node.bean(Exiting.class).mayExit.countDown();

@@ -37,7 +37,7 @@ public enum SeededBug {
 	}
 
 	/** Returns a store with this bug. */
-	public LockStore in(LockStore store) {
+	public LockStore applyTo(LockStore store) {
 		return switch (this) {
 			case SET_WITHOUT_NX -> new ForwardingStore(store) {
 

@@ -54,26 +54,26 @@ final class ClusterFaults {
 				RedisServer replica = this.redis.replicaOf(master);
 				master.pause();
 				awaitPromotion(replica);
-				TestApplications.pass(RandomFaults.TTL);
+				TestApplications.sleep(RandomFaults.TTL);
 				master.resume();
 			}
 			case CLUSTER_FAILOVER -> this.redis.failOver(key);
 			case CLUSTER_SLOTS_MOVED -> moveAllLocksTo(other);
 			case CLUSTER_SLOT_LEFT_OPEN -> {
 				RedisCluster.openSlot(slot, master, other);
-				TestApplications.pass(duration);
+				TestApplications.sleep(duration);
 				// On a busy machine, either master may have failed over.
 				RedisCluster.closeSlot(slot, this.redis.masters().toArray(RedisServer[]::new));
 			}
 			case CLUSTER_NODE_UNREACHABLE -> {
-				this.proxy.freeze();
-				TestApplications.pass(duration);
-				this.proxy.pass();
+				this.proxy.pause();
+				TestApplications.sleep(duration);
+				this.proxy.resume();
 			}
 			case CLUSTER_NODE_ADDED_AND_REMOVED -> {
 				RedisServer added = this.redis.addMaster();
 				moveAllLocksTo(added);
-				TestApplications.pass(RandomFaults.TTL);
+				TestApplications.sleep(RandomFaults.TTL);
 				moveAllLocksTo(other);
 				this.redis.remove(added);
 			}

@@ -38,9 +38,11 @@ class Payments {
 	}
 
 	static void assertNoneIsLost(DatabaseServer database) {
-		int payments = database.number("SELECT count(*) FROM payment");
+		int payments = database.queryForInt("SELECT count(*) FROM payment");
 		System.out.printf("  %-12s %d%n", "payments", payments);
-		assertThat(database.number("SELECT balance FROM account")).as("the balance").isEqualTo(payments).isPositive();
+		assertThat(database.queryForInt("SELECT balance FROM account")).as("the balance")
+			.isEqualTo(payments)
+			.isPositive();
 	}
 
 	static void payOnce(TestApplication node) {

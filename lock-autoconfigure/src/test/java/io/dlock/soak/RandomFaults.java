@@ -101,18 +101,18 @@ final class RandomFaults {
 		}
 		// Take the baseline after a warm-up, because thread pools start on demand.
 		this.nodes.forEach((node) -> node.call(TestApplication::name));
-		TestApplications.pass(TTL);
+		TestApplications.sleep(TTL);
 		this.nodes.forEach((node) -> node.call(LockingThread::measure));
 		Deque<Fault> first = new ArrayDeque<>(faults);
 		long end = System.nanoTime() + duration.toNanos();
 		while (!first.isEmpty() || System.nanoTime() - end < 0) {
-			TestApplications.pass(delayBetweenFaults());
+			TestApplications.sleep(delayBetweenFaults());
 			Fault fault = first.isEmpty() ? faults.get(this.random.nextInt(faults.size())) : first.pop();
 			long beganAt = System.nanoTime();
 			String node = inject(fault, fault.duration(this.random));
 			this.applications.write(new HistoryEntry.Fault(fault.name(), node, beganAt, System.nanoTime()));
 		}
-		TestApplications.pass(TTL.plus(SLACK));
+		TestApplications.sleep(TTL.plus(SLACK));
 		this.nodes.forEach((node) -> node.call(LockingThread::measure));
 		List<CompletableFuture<?>> ends = new ArrayList<>();
 		this.nodes.forEach((node) -> ends.add(node.start(LockingThread::stopAll)));
@@ -145,7 +145,7 @@ final class RandomFaults {
 	}
 
 	private TestApplicationProcess payingNode(String name) {
-		TcpProxy proxy = this.applications.closing(TcpProxy.to(this.storePort));
+		TcpProxy proxy = this.applications.closeAfterTest(TcpProxy.to(this.storePort));
 		List<String> settings = this.properties.stream()
 			.map((setting) -> setting.replaceFirst("\\b" + this.storePort + "\\b", Integer.toString(proxy.port())))
 			.toList();
@@ -164,7 +164,7 @@ final class RandomFaults {
 			case SHORT_NODE_PAUSE, LONG_NODE_PAUSE -> {
 				TestApplicationProcess node = this.nodes.get(this.random.nextInt(NODES));
 				node.pause();
-				TestApplications.pass(duration);
+				TestApplications.sleep(duration);
 				node.resume();
 				return node.name();
 			}
@@ -177,26 +177,26 @@ final class RandomFaults {
 			case NODE_PARTITIONED, NODE_DISCONNECTED -> {
 				TestApplicationProcess node = this.nodes.get(this.random.nextInt(NODES));
 				TcpProxy proxy = this.proxies.get(node);
-				proxy.freeze();
-				TestApplications.pass(duration);
+				proxy.pause();
+				TestApplications.sleep(duration);
 				if (fault == Fault.NODE_DISCONNECTED) {
 					proxy.cut();
 				}
-				proxy.pass();
+				proxy.resume();
 				return node.name();
 			}
 			case REDIS_CLIENTS_PAUSED -> {
 				server.cli("CLIENT", "PAUSE", Long.toString(duration.toMillis()), "ALL");
-				TestApplications.pass(duration);
+				TestApplications.sleep(duration);
 			}
 			case REDIS_PROCESS_PAUSED -> {
 				server.pause();
-				TestApplications.pass(duration);
+				TestApplications.sleep(duration);
 				server.resume();
 			}
 			case REDIS_RESTARTED -> {
 				server.kill();
-				TestApplications.pass(duration);
+				TestApplications.sleep(duration);
 				server.restart();
 			}
 			case MASTER_KILLED -> {

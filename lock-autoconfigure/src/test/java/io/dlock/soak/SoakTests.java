@@ -42,9 +42,9 @@ class SoakTests {
 
 	@Test
 	void invariantsHoldWithDurableRedis() throws Exception {
-		this.applications.limit(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
+		this.applications.setLimits(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
 		RedisServer redis = this.applications.redis("--appendonly", "yes", "--appendfsync", "always");
-		DatabaseServer database = this.applications.closing(DatabaseServer.start());
+		DatabaseServer database = this.applications.closeAfterTest(DatabaseServer.start());
 		Payments.openAccount(database);
 		List<String> fenced = new ArrayList<>(database.properties(false));
 		fenced.add("dlock.fence.table=dlock_fence");
@@ -61,7 +61,7 @@ class SoakTests {
 	/** No node is paused here, so that the time to detect a loss is bounded. */
 	@Test
 	void lossesAreDetectedWhenRedisLosesData() throws Exception {
-		this.applications.limit(LOSING_WRITES);
+		this.applications.setLimits(LOSING_WRITES);
 		assertThat(soak(this.applications.redis()).run(DURATION.dividedBy(4), List.of(Fault.DATA_FLUSHED,
 				Fault.LOCKS_DELETED, Fault.REDIS_RESTARTED, Fault.CONNECTIONS_CUT, Fault.NODE_KILLED)))
 			.isEmpty();
@@ -69,10 +69,10 @@ class SoakTests {
 
 	@Test
 	void lossesAreDetectedWhenMastersCrash() throws Exception {
-		this.applications.limit(LOSING_WRITES);
+		this.applications.setLimits(LOSING_WRITES);
 		SentinelSet set = this.applications.use(SentinelSet.start(2));
 		RandomFaults soak = new RandomFaults(this.applications, set::currentMaster, SoakTests::unsupportedFault,
-				TestApplications.at(set.masterName(), set.nodes().toArray(String[]::new)), SEED);
+				TestApplications.storeProperties(set.masterName(), set.nodes().toArray(String[]::new)), SEED);
 		assertThat(soak.run(DURATION.dividedBy(2), List.of(Fault.MASTER_KILLED, Fault.MASTER_KILLED,
 				Fault.CONNECTIONS_CUT, Fault.SUBSCRIPTIONS_CUT, Fault.NODE_KILLED)))
 			.isEmpty();
@@ -81,13 +81,13 @@ class SoakTests {
 	/** The former master discards writes, but no two leases may overlap. */
 	@Test
 	void invariantsHoldDuringPlannedFailovers() throws Exception {
-		this.applications.limit(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
+		this.applications.setLimits(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
 		SentinelSet set = this.applications.use(SentinelSet.start(2));
 		set.delayDemotion();
 		RandomFaults soak = new RandomFaults(this.applications, set::currentMaster, (fault, duration) -> {
 			set.replaceMaster();
 			set.awaitFailoverPossible();
-		}, TestApplications.at(set.masterName(), set.nodes().toArray(String[]::new)), SEED);
+		}, TestApplications.storeProperties(set.masterName(), set.nodes().toArray(String[]::new)), SEED);
 		assertThat(soak.run(DURATION,
 				List.of(Fault.PLANNED_FAILOVER, Fault.PLANNED_FAILOVER, Fault.NODE_KILLED, Fault.SHORT_NODE_PAUSE,
 						Fault.LONG_NODE_PAUSE, Fault.CONNECTIONS_CUT, Fault.SUBSCRIPTIONS_CUT, Fault.SCRIPTS_FLUSHED)))
@@ -97,11 +97,11 @@ class SoakTests {
 	/** Requires acknowledgements, or a killed master could lose the latest grant. */
 	@Test
 	void invariantsHoldWithRedisCluster() throws Exception {
-		this.applications.limit(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
+		this.applications.setLimits(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
 		RedisCluster redis = this.applications.use(RedisCluster.start(Duration.ofSeconds(1)));
 		ClusterFaults faults = new ClusterFaults(redis, SEED);
-		RandomFaults soak = new RandomFaults(this.applications, faults::randomMaster, faults::inject,
-				TestApplications.at(redis, "dlock.replicas.min-acks=1", "dlock.replicas.ack-timeout=600ms"), SEED);
+		RandomFaults soak = new RandomFaults(this.applications, faults::randomMaster, faults::inject, TestApplications
+			.storeProperties(redis, "dlock.replicas.min-acks=1", "dlock.replicas.ack-timeout=600ms"), SEED);
 		assertThat(soak.run(DURATION,
 				Stream.concat(Stream.of(Fault.values()).filter((fault) -> fault.name().startsWith("CLUSTER_")),
 						Stream.of(Fault.SHORT_NODE_PAUSE, Fault.NODE_KILLED, Fault.CONNECTIONS_CUT,
@@ -113,8 +113,8 @@ class SoakTests {
 	/** Uses PostgreSQL, or MariaDB with {@code -Ddatabase=mariadb}. */
 	@Test
 	void invariantsHoldWithDurableDatabase() throws Exception {
-		this.applications.limit(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
-		DatabaseServer database = this.applications.closing(DatabaseServer.start());
+		this.applications.setLimits(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
+		DatabaseServer database = this.applications.closeAfterTest(DatabaseServer.start());
 		Payments.openAccount(database);
 		assertThat(
 				soak(database, database::restart).withPaymentsAndProxies(database.port())
@@ -128,8 +128,8 @@ class SoakTests {
 	/** Simulates a failover to an asynchronous replica. */
 	@Test
 	void lossesAreDetectedWhenDatabaseLosesCommits() throws Exception {
-		this.applications.limit(LOSING_WRITES);
-		DatabaseServer database = this.applications.closing(DatabaseServer.start());
+		this.applications.setLimits(LOSING_WRITES);
+		DatabaseServer database = this.applications.closeAfterTest(DatabaseServer.start());
 		database.enableAsynchronousCommit();
 		assertThat(soak(database, () -> {
 			database.restart();
@@ -141,7 +141,7 @@ class SoakTests {
 	/** Proves that the other tests can fail. */
 	@Test
 	void seededBugIsDetectedEvenIfRedisLosesData() throws Exception {
-		this.applications.limit(LOSING_WRITES);
+		this.applications.setLimits(LOSING_WRITES);
 		List<Violation> found = soak(this.applications.redis(), "bug=" + SeededBug.SET_WITHOUT_NX)
 			.run(Duration.ofSeconds(5), List.of(Fault.LOCKS_DELETED));
 		assertThat(found).extracting(Violation::rule).contains(Rule.EXCLUSION);
@@ -149,13 +149,13 @@ class SoakTests {
 
 	private RandomFaults soak(RedisServer redis, String... properties) {
 		return new RandomFaults(this.applications, () -> redis, SoakTests::unsupportedFault,
-				TestApplications.at(redis.port(), properties), SEED);
+				TestApplications.storeProperties(redis.port(), properties), SEED);
 	}
 
 	private RandomFaults soak(DatabaseServer database, Runnable restart) {
 		return new RandomFaults(this.applications, () -> null, (fault, duration) -> {
 			database.crash();
-			TestApplications.pass(duration);
+			TestApplications.sleep(duration);
 			restart.run();
 		}, database.properties(true), SEED);
 	}

@@ -92,7 +92,7 @@ public final class DatabaseServer implements AutoCloseable {
 	}
 
 	/** Returns whether tests that support both stores use a database for their locks. */
-	public static boolean isChosen() {
+	public static boolean isSelected() {
 		return System.getProperty("database") != null || !RedisServer.isAvailable();
 	}
 
@@ -313,7 +313,7 @@ public final class DatabaseServer implements AutoCloseable {
 
 	/** Returns the properties of an application that uses this database. */
 	public List<String> properties() {
-		return properties(isChosen());
+		return properties(isSelected());
 	}
 
 	/** Returns the properties of an application, with its locks here or in Redis. */
@@ -355,7 +355,7 @@ public final class DatabaseServer implements AutoCloseable {
 	}
 
 	/** Returns the integer that a query selects. */
-	public int number(String query) {
+	public int queryForInt(String query) {
 		try (Connection connection = connect();
 				Statement statement = connection.createStatement();
 				ResultSet row = statement.executeQuery(query)) {

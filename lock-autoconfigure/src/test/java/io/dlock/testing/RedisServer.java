@@ -205,7 +205,7 @@ public final class RedisServer implements AutoCloseable {
 	}
 
 	/** Returns the instances that wait for a lock, one per line. */
-	public String waiting(String name) {
+	public String waiters(String name) {
 		return cli("HKEYS", "dlock:{" + name + "}:waiting");
 	}
 

@@ -81,21 +81,21 @@ public final class TcpProxy implements AutoCloseable {
 	}
 
 	/** Suspends all traffic. Connections stay open, and new ones are accepted. */
-	public void freeze() {
+	public void pause() {
 		this.commands.hold();
 		this.replies.hold();
 	}
 
 	/** Resumes normal operation, and delivers the traffic that was held back. */
-	public void pass() {
+	public void resume() {
 		this.rejecting = false;
-		this.commands.pass();
-		this.replies.pass();
+		this.commands.resume();
+		this.replies.resume();
 	}
 
 	/** Makes existing connections half-open: they transfer nothing and never close. */
 	public void stall() {
-		freeze();
+		pause();
 		this.commands = new Direction();
 		this.replies = new Direction();
 	}
@@ -107,7 +107,7 @@ public final class TcpProxy implements AutoCloseable {
 		this.sockets.clear();
 	}
 
-	/** Closes all connections, and immediately closes new ones until {@link #pass}. */
+	/** Closes all connections, and immediately closes new ones until {@link #resume}. */
 	public void rejectConnections() {
 		this.rejecting = true;
 		cut();
@@ -198,7 +198,7 @@ public final class TcpProxy implements AutoCloseable {
 
 		private Duration delay = Duration.ZERO;
 
-		/** Holds back all bytes until {@link TcpProxy#pass} or a closed connection. */
+		/** Holds back all bytes until {@link TcpProxy#resume} or a closed connection. */
 		public synchronized void hold() {
 			this.holding = true;
 		}
@@ -215,9 +215,9 @@ public final class TcpProxy implements AutoCloseable {
 			this.delay = delay;
 		}
 
-		private synchronized void pass() {
+		private synchronized void resume() {
 			if (this.dropping) {
-				throw new IllegalStateException("Bytes were dropped. Call cut() before pass()");
+				throw new IllegalStateException("Bytes were dropped. Call cut() before resume()");
 			}
 			this.holding = false;
 			this.delay = Duration.ZERO;

@@ -105,8 +105,10 @@ public final class TestApplication implements AutoCloseable {
 
 			@Override
 			public Object postProcessAfterInitialization(Object bean, String beanName) {
-				return (bean instanceof LockStore store) ? new RecordingStore((bug != null) ? bug.in(store) : store,
-						TestApplication.this.name, System::nanoTime, TestApplication.this.journal) : bean;
+				return (bean instanceof LockStore store)
+						? new RecordingStore((bug != null) ? bug.applyTo(store) : store, TestApplication.this.name,
+								System::nanoTime, TestApplication.this.journal)
+						: bean;
 			}
 
 		});
@@ -174,7 +176,7 @@ public final class TestApplication implements AutoCloseable {
 	}
 
 	/** Waits until the application can acquire a lock. */
-	public TestApplication connected() {
+	public TestApplication awaitConnected() {
 		Awaitility.await(this + " is connected").ignoreExceptions().until(() -> {
 			lock("warm-up").acquire().close();
 			return true;

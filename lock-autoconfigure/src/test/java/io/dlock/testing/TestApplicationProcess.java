@@ -221,7 +221,7 @@ public final class TestApplicationProcess implements AutoCloseable {
 		// No bean records the events, because tests measure the memory of a process.
 		TestApplication node = new TestApplication(args[0], (entry) -> respond(out, entry), properties,
 				new EventRecorder(), List.of(), configurations.toArray(Class<?>[]::new))
-			.connected();
+			.awaitConnected();
 		try (ObjectInputStream in = new ObjectInputStream(System.in)) {
 			while (true) {
 				Request request = (Request) in.readObject();

@@ -88,11 +88,11 @@ public final class TestApplications implements AfterEachCallback {
 	 * Allows two valid leases for up to a TTL, because the test makes Redis lose writes.
 	 */
 	public void redisLosesWrites() {
-		limit(Limits.losingWrites(this.ttl, SLACK));
+		setLimits(Limits.losingWrites(this.ttl, SLACK));
 	}
 
 	/** Sets the limits for the check of the journal, instead of {@link Limits#strict}. */
-	public void limit(Limits limits) {
+	public void setLimits(Limits limits) {
 		this.limits = limits;
 	}
 
@@ -105,13 +105,13 @@ public final class TestApplications implements AfterEachCallback {
 	}
 
 	/** Registers a resource to be closed after the test. */
-	public <T extends AutoCloseable> T closing(T closeable) {
+	public <T extends AutoCloseable> T closeAfterTest(T closeable) {
 		this.closeables.push(closeable);
 		return closeable;
 	}
 
 	/** Registers an object as a bean in every application in this process. */
-	public <T> T share(T bean) {
+	public <T> T registerBean(T bean) {
 		this.shared.add(bean);
 		return bean;
 	}
@@ -121,11 +121,11 @@ public final class TestApplications implements AfterEachCallback {
 	 * placeholder that skips the test if it is used.
 	 */
 	public RedisServer redis(String... arguments) {
-		if (DatabaseServer.isChosen()) {
-			this.database = closing(DatabaseServer.start());
+		if (DatabaseServer.isSelected()) {
+			this.database = closeAfterTest(DatabaseServer.start());
 			return DatabaseServer.NO_REDIS;
 		}
-		RedisServer server = closing(RedisServer.start(arguments));
+		RedisServer server = closeAfterTest(RedisServer.start(arguments));
 		this.masters.add(() -> List.of(server));
 		return server;
 	}
@@ -136,41 +136,41 @@ public final class TestApplications implements AfterEachCallback {
 
 	public SentinelSet use(SentinelSet set) {
 		this.masters.add(() -> List.of(set.currentMaster()));
-		return closing(set);
+		return closeAfterTest(set);
 	}
 
 	public RedisCluster use(RedisCluster redis) {
 		this.masters.add(redis::masters);
-		return closing(redis);
+		return closeAfterTest(redis);
 	}
 
 	public TcpProxy proxy(RedisServer server) {
-		return closing(TcpProxy.to(server));
+		return closeAfterTest(TcpProxy.to(server));
 	}
 
 	public CommandRecorder record(RedisServer server) {
-		return closing(server.record());
+		return closeAfterTest(server.record());
 	}
 
 	/**
 	 * Starts an application in this process.
 	 * @param properties additional properties, as {@code name=value}
 	 */
-	public TestApplication node(String name, RedisServer server, String... properties) {
-		return node(name, at(server, properties));
+	public TestApplication start(String name, RedisServer server, String... properties) {
+		return start(name, storeProperties(server, properties));
 	}
 
-	public TestApplication node(String name, RedisServer server, Class<?> configuration) {
-		return node(name, at(server), configuration);
+	public TestApplication start(String name, RedisServer server, Class<?> configuration) {
+		return start(name, storeProperties(server), configuration);
 	}
 
-	public TestApplication node(String name, TcpProxy proxy) {
-		return node(name, at(proxy.port()));
+	public TestApplication start(String name, TcpProxy proxy) {
+		return start(name, storeProperties(proxy.port()));
 	}
 
-	public TestApplication node(String name, SentinelSet sentinels, String... properties) {
-		List<String> address = at(sentinels.masterName(), sentinels.nodes().toArray(String[]::new));
-		return node(name, Stream.concat(address.stream(), Stream.of(properties)).toList());
+	public TestApplication start(String name, SentinelSet sentinels, String... properties) {
+		List<String> address = storeProperties(sentinels.masterName(), sentinels.nodes().toArray(String[]::new));
+		return start(name, Stream.concat(address.stream(), Stream.of(properties)).toList());
 	}
 
 	/**
@@ -178,20 +178,20 @@ public final class TestApplications implements AfterEachCallback {
 	 * @param properties all properties except the instance ID, TTL and command timeout
 	 * @param configurations additional configuration classes
 	 */
-	public TestApplication node(String name, List<String> properties, Class<?>... configurations) {
-		return start(name, settings(name, properties).toList(), configurations);
+	public TestApplication start(String name, List<String> properties, Class<?>... configurations) {
+		return launch(name, settings(name, properties).toList(), configurations);
 	}
 
 	/** Starts an application in this process with only the given properties. */
 	public TestApplication run(String... properties) {
-		return start("application " + this.nodes.size(), List.of(properties));
+		return launch("application " + this.nodes.size(), List.of(properties));
 	}
 
 	public TestApplication run(Class<?> configuration, String... properties) {
-		return start("application " + this.nodes.size(), List.of(properties), configuration);
+		return launch("application " + this.nodes.size(), List.of(properties), configuration);
 	}
 
-	private TestApplication start(String name, List<String> properties, Class<?>... configurations) {
+	private TestApplication launch(String name, List<String> properties, Class<?>... configurations) {
 		EventRecorder events = new EventRecorder();
 		List<Object> beans = new ArrayList<>(this.shared);
 		beans.add(events);
@@ -202,7 +202,7 @@ public final class TestApplications implements AfterEachCallback {
 
 	/** Starts an application in a separate JVM without waiting for it. */
 	public TestApplicationProcess process(String name, RedisServer server, String... options) {
-		return process(name, List.of(options), at(server));
+		return process(name, List.of(options), storeProperties(server));
 	}
 
 	/**
@@ -219,20 +219,20 @@ public final class TestApplications implements AfterEachCallback {
 	}
 
 	/** Returns the properties that select the lock store. */
-	public List<String> at(RedisServer server, String... more) {
+	public List<String> storeProperties(RedisServer server, String... more) {
 		return (this.database != null) ? Stream.concat(this.database.properties().stream(), Stream.of(more)).toList()
-				: at(server.port(), more);
+				: storeProperties(server.port(), more);
 	}
 
-	public static List<String> at(int port, String... more) {
+	public static List<String> storeProperties(int port, String... more) {
 		return Stream.concat(Stream.of("dlock.host=127.0.0.1", "dlock.port=" + port), Stream.of(more)).toList();
 	}
 
-	public static List<String> at(String master, String... sentinels) {
+	public static List<String> storeProperties(String master, String... sentinels) {
 		return List.of("dlock.sentinel.master=" + master, "dlock.sentinel.nodes=" + String.join(",", sentinels));
 	}
 
-	public static List<String> at(RedisCluster redis, String... more) {
+	public static List<String> storeProperties(RedisCluster redis, String... more) {
 		return Stream.concat(Stream.of("dlock.cluster.nodes=" + String.join(",", redis.nodes())), Stream.of(more))
 			.toList();
 	}
@@ -272,7 +272,7 @@ public final class TestApplications implements AfterEachCallback {
 	}
 
 	/** Waits for the duration of a fault. */
-	public static void pass(Duration time) {
+	public static void sleep(Duration time) {
 		try {
 			Thread.sleep(time.toMillis());
 		}
@@ -322,7 +322,7 @@ public final class TestApplications implements AfterEachCallback {
 		}
 		long from = System.nanoTime();
 		while (!leftovers().isEmpty() && System.nanoTime() - from < this.ttl.plus(SLACK).toNanos()) {
-			pass(Duration.ofMillis(20));
+			sleep(Duration.ofMillis(20));
 		}
 		leftovers().forEach((key) -> write(new HistoryEntry.Leftover(key, System.nanoTime())));
 		return Checker.check(history(), this.limits);

@@ -13,7 +13,7 @@ public final class VirtualThreads {
 	}
 
 	/** Returns whether this JDK supports virtual threads. */
-	public static boolean exist() {
+	public static boolean isSupported() {
 		return Runtime.version().feature() >= 21;
 	}
 

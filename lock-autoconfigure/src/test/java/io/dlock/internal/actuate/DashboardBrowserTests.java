@@ -127,7 +127,7 @@ class DashboardBrowserTests {
 		awaitRows();
 		assertHasNoErrors();
 		assertThat(this.application.getBean(Unsecured.class).requestMethods).containsOnly("GET");
-		this.applications.node("other", this.redis).hold("invoices");
+		this.applications.start("other", this.redis).hold("invoices");
 		try (Lease markup = locks.obtain(MARKUP).acquire()) {
 			awaitRows("invoices", markup.key());
 			assertThat(browser.getTitle()).isEqualTo("Jobs and locks");
@@ -199,7 +199,7 @@ class DashboardBrowserTests {
 	@Test
 	void failedActionIsReportedUntilNextAction() throws Exception {
 		open();
-		this.applications.node("other", this.redis).hold("jobs.nightly");
+		this.applications.start("other", this.redis).hold("jobs.nightly");
 		click("button[aria-label='Run jobs.nightly']");
 		confirm();
 		await(() -> text("#alert").get(0).startsWith("The job was not started. "));
@@ -337,7 +337,7 @@ class DashboardBrowserTests {
 	@Test
 	void keyParameterFiltersLocks() throws Exception {
 		open();
-		this.applications.node("other", this.redis).hold("imports");
+		this.applications.start("other", this.redis).hold("imports");
 		try (Lease other = this.application.getBean(LockRegistry.class).obtain("invoices").acquire()) {
 			browser.get(browser.getCurrentUrl().replace("//", "//alice:secret@") + "?key=imports");
 			awaitRows("imports");

@@ -230,9 +230,9 @@ class SingletonWorkerTests {
 			}
 			return this.work.awaitInterrupt();
 		};
-		this.instances.share(this.work);
+		this.instances.registerBean(this.work);
 		List<TestApplication> nodes = Stream.of("one", "two")
-			.map((name) -> this.instances.node(name, redis, Imports.class))
+			.map((name) -> this.instances.start(name, redis, Imports.class))
 			.toList();
 		bothStarted.countDown();
 		this.work.awaitCall(2);

@@ -40,11 +40,12 @@ final class SimulatedInstance {
 		this.simulation = simulation;
 		LockStore memory = simulation.memory().forAnotherInstance();
 		boolean storeBug = bug != null && bug.affectsStore();
-		this.network = new SimulatedNetwork(storeBug ? bug.in(memory) : memory, simulation.conditions().notifies());
+		this.network = new SimulatedNetwork(storeBug ? bug.applyTo(memory) : memory,
+				simulation.conditions().notifies());
 		LockStore recording = new RecordingStore(this.network, name, simulation::now, simulation::record);
 		LeaseSettings settings = new LeaseSettings(name, Simulation.TTL, Duration.ofSeconds(2));
-		this.registry = new DefaultLockRegistry((bug != null && !storeBug) ? bug.in(recording) : recording, settings,
-				List.of(new RecordingListener(name, simulation::now, simulation::record)), simulation::time,
+		this.registry = new DefaultLockRegistry((bug != null && !storeBug) ? bug.applyTo(recording) : recording,
+				settings, List.of(new RecordingListener(name, simulation::now, simulation::record)), simulation::time,
 				SameThreadExecutor::new);
 		this.registry.start();
 	}

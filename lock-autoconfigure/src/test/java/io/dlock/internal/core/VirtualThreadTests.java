@@ -38,7 +38,7 @@ class VirtualThreadTests {
 
 	@BeforeEach
 	void start() {
-		assumeTrue(VirtualThreads.exist(), "Requires virtual threads: use JDK 21 or later");
+		assumeTrue(VirtualThreads.isSupported(), "Requires virtual threads: use JDK 21 or later");
 		this.registry.start();
 		this.elsewhere.start();
 	}

@@ -182,7 +182,7 @@ class DefaultExecutionCoordinatorTests {
 				.returns(State.CANCELLING, JobExecution::state);
 		}
 		Instant cancelledAt = this.one.poll().history().executions().get(0).endedAt();
-		TestApplications.pass(Duration.ofMillis(20));
+		TestApplications.sleep(Duration.ofMillis(20));
 		end(execution, State.CANCELLED);
 		for (Instance instance : List.of(this.one, this.two)) {
 			assertThat(instance.poll().history().executions()).singleElement()
@@ -412,7 +412,7 @@ class DefaultExecutionCoordinatorTests {
 	void endCountsSkippedTimes() {
 		this.one.schedule = Schedule.ofFixedRate(Duration.ofMillis(5));
 		ScheduledExecution execution = this.one.claim(null).orElseThrow();
-		TestApplications.pass(Duration.ofMillis(20));
+		TestApplications.sleep(Duration.ofMillis(20));
 		end(execution);
 		assertThat(this.one.coordinator.repository().skippedCount("job")).isPositive();
 		assertThat(this.two.coordinator.repository().skippedCount("job")).isZero();

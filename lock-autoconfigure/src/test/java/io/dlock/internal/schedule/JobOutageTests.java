@@ -58,7 +58,7 @@ class JobOutageTests {
 	@RegisterExtension
 	final TestApplications applications = new TestApplications(TTL, Duration.ofSeconds(1));
 
-	private final Work work = this.applications.share(new Work());
+	private final Work work = this.applications.registerBean(new Work());
 
 	private @Nullable DatabaseServer database;
 
@@ -72,11 +72,11 @@ class JobOutageTests {
 
 	@BeforeEach
 	void startJobs() throws InterruptedException {
-		this.database = DatabaseServer.isChosen() ? this.applications.closing(DatabaseServer.start()) : null;
+		this.database = DatabaseServer.isSelected() ? this.applications.closeAfterTest(DatabaseServer.start()) : null;
 		int port = (this.database != null) ? this.database.port()
-				: this.applications.closing(RedisServer.start()).port();
-		this.runnerProxy = this.applications.closing(TcpProxy.to(port));
-		this.observerProxy = this.applications.closing(TcpProxy.to(port));
+				: this.applications.closeAfterTest(RedisServer.start()).port();
+		this.runnerProxy = this.applications.closeAfterTest(TcpProxy.to(port));
+		this.observerProxy = this.applications.closeAfterTest(TcpProxy.to(port));
 		this.observer = startObserver("first").bean(JobOperations.class);
 		startObserver("second");
 		this.runner = start("runner", this.runnerProxy, Duration.ZERO);
@@ -106,8 +106,8 @@ class JobOutageTests {
 	@Test
 	void outcomesSurviveSecondOutageBeforeRunnerHasReconnected(CapturedOutput output) {
 		beginOutage(TcpProxy::rejectConnections);
-		TestApplications.pass(LONG_OUTAGE);
-		this.observerProxy.pass();
+		TestApplications.sleep(LONG_OUTAGE);
+		this.observerProxy.resume();
 		await().until(() -> executions("succeeds") != null);
 		silence(this.observerProxy);
 		endOutageAfter(LONG_OUTAGE);
@@ -117,7 +117,7 @@ class JobOutageTests {
 	@Test
 	void outcomesSurviveInstanceThatStartsRightAfterOutage(CapturedOutput output) {
 		beginOutage(TcpProxy::rejectConnections);
-		TestApplications.pass(LONG_OUTAGE);
+		TestApplications.sleep(LONG_OUTAGE);
 		// The newcomer connects only after its startup, however long that takes.
 		startObserver("newcomer");
 		endOutageAfter(Duration.ZERO);
@@ -127,7 +127,7 @@ class JobOutageTests {
 	@Test
 	void outcomesSurviveShutdownRightAfterOutage(CapturedOutput output) {
 		beginOutage(JobOutageTests::silence);
-		TestApplications.pass(LONG_OUTAGE);
+		TestApplications.sleep(LONG_OUTAGE);
 		this.work.hang.release();
 		endOutageAfter(Duration.ZERO);
 		this.runner.close();
@@ -141,25 +141,25 @@ class JobOutageTests {
 	@Test
 	void outcomesSurviveShutdownBeforeRunnerHasReconnected(CapturedOutput output) {
 		beginOutage(TcpProxy::rejectConnections);
-		TestApplications.pass(LONG_OUTAGE);
+		TestApplications.sleep(LONG_OUTAGE);
 		this.work.hang.release();
-		this.observerProxy.pass();
+		this.observerProxy.resume();
 		CompletableFuture<Void> shutdown = CompletableFuture.runAsync(this.runner::close);
-		TestApplications.pass(Duration.ofSeconds(3));
-		this.runnerProxy.pass();
+		TestApplications.sleep(Duration.ofSeconds(3));
+		this.runnerProxy.resume();
 		shutdown.join();
 		assertOutcomesAreKnown(output);
 	}
 
 	@Test
 	void executionsThatAreCancelledAndPausedReachFinalState() {
-		this.runnerProxy.freeze();
+		this.runnerProxy.pause();
 		for (String job : List.of("succeeds", "fails")) {
 			assertThat(this.observer.cancel(job, "ann")).isTrue();
 			assertThat(this.observer.setPaused(job, true, "ann")).isTrue();
 		}
 		this.work.finish.countDown();
-		this.runnerProxy.pass();
+		this.runnerProxy.resume();
 		// The interrupt of the cancellation races with the end of the work.
 		await().untilAsserted(() -> {
 			assertThat(states("succeeds")).singleElement().isIn(State.SUCCEEDED, State.CANCELLED);
@@ -174,16 +174,16 @@ class JobOutageTests {
 	}
 
 	private void endOutageAfter(Duration duration) {
-		TestApplications.pass(duration);
-		this.observerProxy.pass();
-		TestApplications.pass(RUNNER_LAG);
-		this.runnerProxy.pass();
+		TestApplications.sleep(duration);
+		this.observerProxy.resume();
+		TestApplications.sleep(RUNNER_LAG);
+		this.runnerProxy.resume();
 	}
 
 	/** Existing connections hang forever, and new ones until the outage ends. */
 	private static void silence(TcpProxy proxy) {
 		proxy.stall();
-		proxy.freeze();
+		proxy.pause();
 	}
 
 	private void assertOutcomesAreKnown(CapturedOutput output) {
@@ -226,10 +226,10 @@ class JobOutageTests {
 			}
 		}
 		else {
-			properties.addAll(TestApplications.at(proxy.port()));
+			properties.addAll(TestApplications.storeProperties(proxy.port()));
 		}
 		properties.add("initial-delay=" + initialDelay);
-		return this.applications.node(name, properties, Jobs.class);
+		return this.applications.start(name, properties, Jobs.class);
 	}
 
 	static class Work {

@@ -101,7 +101,7 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 		awaitExecutions("one", 1);
 		awaitExecutions("two", 1);
 		server.kill();
-		TestApplications.pass(Duration.ofSeconds(5));
+		TestApplications.sleep(Duration.ofSeconds(5));
 		server.restart();
 		awaitExecutions("one", this.executions.of("one").size() + 1);
 		await().until(() -> output.toString().contains("were late"));

@@ -224,7 +224,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 		TestApplication node = start(Duration.ZERO, CronJob.class);
 		awaitExecutions("job", 1);
 		node.bean(DefaultLockRegistry.class).stop(Duration.ZERO, Duration.ofSeconds(1));
-		TestApplications.pass(Duration.ofSeconds(2));
+		TestApplications.sleep(Duration.ofSeconds(2));
 		assertThatExceptionOfType(LockRegistryClosedException.class).isThrownBy(node.bean(CronJob.class)::job);
 		node.close();
 		assertThat(output).doesNotContain("LockRegistryClosedException");
@@ -243,7 +243,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	void jobRunsWhenConnectionIsLostJustBeforeScheduledTime(CapturedOutput output) {
 		startTwoAndAwaitExecutions();
 		for (int run = 0; run < 3; run++) {
-			TestApplications.pass(Duration.ofMillis(Math.floorMod(990 - System.currentTimeMillis(), 1000)));
+			TestApplications.sleep(Duration.ofMillis(Math.floorMod(990 - System.currentTimeMillis(), 1000)));
 			killConnections();
 		}
 		awaitExecutions("job", 3);
@@ -264,10 +264,10 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 		ScheduledFuture<?> killing = killer.scheduleWithFixedDelay(() -> {
 			// On a busy machine, reconnecting can take longer than the delay.
 			await().until(() -> server.cli("CLIENT", "LIST", "TYPE", "pubsub").lines().count() == 2);
-			TestApplications.pass(Duration.ofMillis(50));
+			TestApplications.sleep(Duration.ofMillis(50));
 			killConnections();
 		}, 0, 50, TimeUnit.MILLISECONDS);
-		this.applications.closing(killer::shutdownNow);
+		this.applications.closeAfterTest(killer::shutdownNow);
 		Duration time = Duration.parse(System.getProperty("soak", "PT1M"));
 		long end = System.nanoTime() + time.toNanos();
 		int locked = 0;

@@ -33,13 +33,13 @@ abstract class MultiInstanceTestSupport {
 	@RegisterExtension
 	final TestApplications applications = new TestApplications(Duration.ofSeconds(2), Duration.ofSeconds(2));
 
-	final ExecutionRecorder executions = this.applications.share(new ExecutionRecorder(server, database));
+	final ExecutionRecorder executions = this.applications.registerBean(new ExecutionRecorder(server, database));
 
 	final List<TestApplication> nodes = new ArrayList<>();
 
 	@BeforeAll
 	static void startServer() {
-		database = DatabaseServer.isChosen() ? DatabaseServer.start() : null;
+		database = DatabaseServer.isSelected() ? DatabaseServer.start() : null;
 		server = (database == null) ? RedisServer.start() : DatabaseServer.NO_REDIS;
 	}
 
@@ -70,10 +70,10 @@ abstract class MultiInstanceTestSupport {
 
 	final TestApplication start(Duration clockSkew, Class<?>... components) {
 		List<String> settings = new ArrayList<>(
-				(database != null) ? database.properties() : TestApplications.at(server.port()));
+				(database != null) ? database.properties() : TestApplications.storeProperties(server.port()));
 		settings.addAll(List.of("clock-ahead=" + clockSkew.toMillis() + "ms",
 				"spring.lifecycle.timeout-per-shutdown-phase=1s"));
-		TestApplication node = this.applications.node("node" + this.nodes.size(), settings,
+		TestApplication node = this.applications.start("node" + this.nodes.size(), settings,
 				ObjectUtils.addObjectToArray(components, TestScheduling.class));
 		this.nodes.add(node);
 		return node;

@@ -58,9 +58,9 @@ final class BankCluster implements AutoCloseable {
 		List<String> settings = new ArrayList<>(this.database.properties());
 		settings.addAll(List.of("spring.datasource.hikari.maximum-pool-size=" + CONNECTIONS,
 				"spring.datasource.hikari.connection-timeout=" + CONNECTION_TIMEOUT.toMillis()));
-		if (!DatabaseServer.isChosen()) {
+		if (!DatabaseServer.isSelected()) {
 			this.database.execute(SchemaScripts.CREATE_FENCE_TABLE);
-			settings.addAll(TestApplications.at(this.redis.port(), "dlock.fence.table=dlock_fence"));
+			settings.addAll(TestApplications.storeProperties(this.redis.port(), "dlock.fence.table=dlock_fence"));
 		}
 		for (int i = 1; i <= 2; i++) {
 			this.processes.add(this.applications.process("process" + i, List.of(), settings, Application.class));
@@ -82,11 +82,11 @@ final class BankCluster implements AutoCloseable {
 	}
 
 	int balance(int account) {
-		return this.database.number("SELECT balance FROM account WHERE id = " + account);
+		return this.database.queryForInt("SELECT balance FROM account WHERE id = " + account);
 	}
 
 	int invoices(int order) {
-		return this.database.number("SELECT count(*) FROM invoice WHERE order_id = " + order);
+		return this.database.queryForInt("SELECT count(*) FROM invoice WHERE order_id = " + order);
 	}
 
 	/** Runs a task on new threads of both processes, and waits for all of them. */
@@ -147,7 +147,7 @@ final class BankCluster implements AutoCloseable {
 		/** Loses an update if it is called concurrently. */
 		void add(int id) {
 			int balance = this.jdbc.queryForObject("SELECT balance FROM account WHERE id = ?", Integer.class, id);
-			TestApplications.pass(Duration.ofMillis(3));
+			TestApplications.sleep(Duration.ofMillis(3));
 			this.jdbc.update("UPDATE account SET balance = ? WHERE id = ?", balance + 1, id);
 		}
 
@@ -170,7 +170,7 @@ final class BankCluster implements AutoCloseable {
 		@Transactional
 		void callUnderLock(int account) {
 			this.locks.obtain("account:" + account).run(() -> this.accounts.add(account));
-			TestApplications.pass(Duration.ofMillis(3));
+			TestApplications.sleep(Duration.ofMillis(3));
 		}
 
 	}

@@ -62,7 +62,7 @@ class OverlappingHoldersTests {
 							(task) -> new Thread(task).start()))
 					.toArray(CompletableFuture[]::new))
 				.join();
-			assertThat(server.number("SELECT balance FROM account")).isEqualTo(this.paid.get());
+			assertThat(server.queryForInt("SELECT balance FROM account")).isEqualTo(this.paid.get());
 		}
 		assertThat(this.paid).hasValueGreaterThan(PAYMENTS / 10);
 		assertThat(this.rejected).hasValueGreaterThan(PAYMENTS / 10);
@@ -163,7 +163,7 @@ class OverlappingHoldersTests {
 
 		private void pause() {
 			if (this.random.nextInt(3) == 0) {
-				TestApplications.pass(Duration.ofMillis(this.random.nextInt(4)));
+				TestApplications.sleep(Duration.ofMillis(this.random.nextInt(4)));
 			}
 		}
 

@@ -185,7 +185,7 @@ class TransactionTransparencyTests {
 				run.insertEntry();
 				return run.jdbc.update("UPDATE account SET balance = ?", run.sum());
 			}));
-			assertThat(server.number("SELECT balance FROM account")).as("%s", setup).isEqualTo(101);
+			assertThat(server.queryForInt("SELECT balance FROM account")).as("%s", setup).isEqualTo(101);
 		}
 	}
 
@@ -404,7 +404,7 @@ class TransactionTransparencyTests {
 			for (Isolation isolation : List.of(Isolation.READ_COMMITTED, Isolation.REPEATABLE_READ)) {
 				Run run = new Run(store, Setup.POOL, locking);
 				inParallel(2 * POOL_SIZE, (thread) -> run.transaction(isolation, run::incrementBalance));
-				assertThat(server.number("SELECT balance FROM account")).isEqualTo(2 * POOL_SIZE);
+				assertThat(server.queryForInt("SELECT balance FROM account")).isEqualTo(2 * POOL_SIZE);
 			}
 		}
 	}
@@ -428,7 +428,7 @@ class TransactionTransparencyTests {
 		for (Locking locking : WITH_LOCK) {
 			Run run = new Run(store, Setup.SINGLE_CONNECTION, locking);
 			inParallel(POOL_SIZE, (thread) -> run.transaction(Isolation.DEFAULT, run::incrementBalance));
-			assertThat(server.number("SELECT balance FROM account")).as("%s", locking).isEqualTo(POOL_SIZE);
+			assertThat(server.queryForInt("SELECT balance FROM account")).as("%s", locking).isEqualTo(POOL_SIZE);
 		}
 	}
 
@@ -443,7 +443,7 @@ class TransactionTransparencyTests {
 					.createSharedEntityManager(((JpaTransactionManager) run.manager).getEntityManagerFactory());
 				inParallel(2 * POOL_SIZE,
 						(thread) -> run.transaction(isolation, () -> entities.find(Account.class, 1).balance++));
-				assertThat(server.number("SELECT balance FROM account")).as("%s, %s", locking, isolation)
+				assertThat(server.queryForInt("SELECT balance FROM account")).as("%s, %s", locking, isolation)
 					.isEqualTo(2 * POOL_SIZE);
 			}
 		}
@@ -464,7 +464,7 @@ class TransactionTransparencyTests {
 				throw new IllegalStateException(ex);
 			}
 		});
-		assertThat(server.number("SELECT balance FROM account")).isEqualTo(2);
+		assertThat(server.queryForInt("SELECT balance FROM account")).isEqualTo(2);
 	}
 
 	@ParameterizedTest
@@ -481,7 +481,7 @@ class TransactionTransparencyTests {
 						.execute((status) -> run.scope(Propagation.REQUIRED).execute((inner) -> run.insertEntry()));
 					return run.scope(Propagation.NESTED).execute((status) -> run.incrementBalance());
 				});
-				return run.sum() * server.number("SELECT balance FROM account");
+				return run.sum() * server.queryForInt("SELECT balance FROM account");
 			});
 		}
 	}
@@ -802,7 +802,7 @@ class TransactionTransparencyTests {
 		/** Leaves the row that the commit of an overlapping holder would leave. */
 		void commitAsOtherHolder(long token) {
 			String id = JdbcFence.rowId(this.key);
-			if (server.number("SELECT COUNT(*) FROM dlock_fence WHERE id = '" + id + "'") == 0) {
+			if (server.queryForInt("SELECT COUNT(*) FROM dlock_fence WHERE id = '" + id + "'") == 0) {
 				server.execute("INSERT INTO dlock_fence VALUES ('%s', %d, %2$d)".formatted(id, token));
 			}
 			else {

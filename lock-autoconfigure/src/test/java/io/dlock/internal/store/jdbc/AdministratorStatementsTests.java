@@ -62,7 +62,7 @@ class AdministratorStatementsTests {
 			application(server).run((context) -> {
 				Awaitility.await()
 					.until(() -> server
-						.number("SELECT COUNT(*) FROM dlock_locks WHERE job_state LIKE '%no paper%'") == 1);
+						.queryForInt("SELECT COUNT(*) FROM dlock_locks WHERE job_state LIKE '%no paper%'") == 1);
 				Lease lease = context.getBean(LockRegistry.class).obtain("invoices").acquire();
 				String id = "";
 				for (String sql : statements.subList(migration.size(), statements.size())) {

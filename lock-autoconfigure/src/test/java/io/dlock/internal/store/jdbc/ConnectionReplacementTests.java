@@ -219,13 +219,14 @@ class ConnectionReplacementTests {
 		}
 
 		static boolean isHeldIn(DatabaseServer server) {
-			return server.number("SELECT COUNT(*) FROM dlock_locks WHERE name = 'held' AND holder IS NOT NULL") == 1;
+			return server
+				.queryForInt("SELECT COUNT(*) FROM dlock_locks WHERE name = 'held' AND holder IS NOT NULL") == 1;
 		}
 
 		static void assertRenewed(Lease lease, DatabaseServer server) {
 			String version = "SELECT MOD(version, 1000000000) FROM dlock_locks WHERE name = 'held'";
-			int before = server.number(version);
-			await().until(() -> server.number(version) != before);
+			int before = server.queryForInt(version);
+			await().until(() -> server.queryForInt(version) != before);
 			assertThat(lease.isValid()).isTrue();
 		}
 
@@ -424,7 +425,8 @@ class ConnectionReplacementTests {
 					assertThat(replacement.hasSameTableAs(previous)).isFalse();
 					assertThat(previous.canGrantIndependentlyOf(replacement, settings(pgBouncer, LONG_LIFETIME)))
 						.isFalse();
-					assertThat(this.second.number("SELECT COUNT(*) FROM dlock_locks WHERE name LIKE 'dlock-probe-%'"))
+					assertThat(
+							this.second.queryForInt("SELECT COUNT(*) FROM dlock_locks WHERE name LIKE 'dlock-probe-%'"))
 						.isOne();
 				}
 			}

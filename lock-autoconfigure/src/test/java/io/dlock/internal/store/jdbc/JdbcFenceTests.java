@@ -171,10 +171,10 @@ class JdbcFenceTests {
 					connection.setTransactionIsolation(Connection.TRANSACTION_SERIALIZABLE);
 					this.fence.readBaseline(connection, lease);
 					this.fence.check(connection, lease);
-					assertThat(server.number("SELECT COUNT(*) FROM pg_locks WHERE mode = 'SIReadLock'")).isZero();
+					assertThat(server.queryForInt("SELECT COUNT(*) FROM pg_locks WHERE mode = 'SIReadLock'")).isZero();
 					connection.commit();
 				}
-				assertThat(server.number("SELECT version - token + 1 FROM dlock_fence")).isEqualTo(i);
+				assertThat(server.queryForInt("SELECT version - token + 1 FROM dlock_fence")).isEqualTo(i);
 			}
 		}
 	}

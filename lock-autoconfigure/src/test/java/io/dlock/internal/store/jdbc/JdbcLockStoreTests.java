@@ -476,7 +476,7 @@ class JdbcLockStoreTests {
 				.executeWithoutResult((status) -> {
 					this.store.database.execute("LOCK TABLE dlock_locks");
 					this.one.store().describe(KEY);
-					await().until(() -> SERVER.number(
+					await().until(() -> SERVER.queryForInt(
 							"SELECT count(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE wait_event_type = 'Lock'") > 0);
 				});
 			assertThat(this.one.holder(KEY)).isPresent();
@@ -514,8 +514,9 @@ class JdbcLockStoreTests {
 				StoreListener listener = mock(StoreListener.class);
 				second.start("app:second", listener);
 				await().pollInterval(Duration.ofMillis(10))
-					.until(() -> SERVER.number("SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
-							+ " AND datname = 'shared'") > 0);
+					.until(() -> SERVER
+						.queryForInt("SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
+								+ " AND datname = 'shared'") > 0);
 				other.commit();
 				verify(listener, timeout(20_000)).connected();
 				verify(listener, never()).disconnected(any());
@@ -553,7 +554,7 @@ class JdbcLockStoreTests {
 					shortTimeout.store().acquire(shortTimeout.request("row" + failures, 1, LONG_TTL, null));
 					return failures > 4;
 				});
-				assertThat(SERVER.number("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"))
+				assertThat(SERVER.queryForInt("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"))
 					.isEqualTo(1);
 			}
 			finally {

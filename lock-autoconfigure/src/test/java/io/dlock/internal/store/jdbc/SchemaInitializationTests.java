@@ -128,7 +128,7 @@ class SchemaInitializationTests {
 			application().run((context) -> {
 				awaitLock(context);
 				SchemaScripts.run(this.dataSource);
-				assertThat(this.server.number("SELECT COUNT(*) FROM dlock_locks")).isPositive();
+				assertThat(this.server.queryForInt("SELECT COUNT(*) FROM dlock_locks")).isPositive();
 			});
 		}
 
@@ -138,8 +138,9 @@ class SchemaInitializationTests {
 					"spring.datasource.hikari.auto-commit=false")
 				.run((context) -> {
 					awaitLock(context);
-					assertThat(this.server.number("SELECT COUNT(*) FROM shop_locks, shop_fence, own_fence")).isZero();
-					assertThatThrownBy(() -> this.server.number("SELECT COUNT(*) FROM dlock_locks"))
+					assertThat(this.server.queryForInt("SELECT COUNT(*) FROM shop_locks, shop_fence, own_fence"))
+						.isZero();
+					assertThatThrownBy(() -> this.server.queryForInt("SELECT COUNT(*) FROM dlock_locks"))
 						.hasCauseInstanceOf(SQLException.class);
 				});
 		}

@@ -48,8 +48,9 @@ class ClusterFailoverTests {
 	private final RedisServer master = this.cluster.masters().get(0);
 
 	private TestApplication start(String name, int minAcks) {
-		return this.applications.node(name, TestApplications.at(this.cluster, "dlock.replicas.min-acks=" + minAcks))
-			.connected();
+		return this.applications
+			.start(name, TestApplications.storeProperties(this.cluster, "dlock.replicas.min-acks=" + minAcks))
+			.awaitConnected();
 	}
 
 	/** Returns the name of a lock that is stored on the given master. */
@@ -170,7 +171,7 @@ class ClusterFailoverTests {
 		String key = keyOn(this.master);
 		String other = keyOn(this.master, "other-");
 		RedisServer replica = this.cluster.replicaOf(this.master);
-		TcpProxy network = this.applications.closing(this.cluster.putBehindProxy(this.master));
+		TcpProxy network = this.applications.closeAfterTest(this.cluster.putBehindProxy(this.master));
 		TestApplication proxied = start("proxied", minAcks);
 		Lease held = proxied.lock(key).acquire();
 		network.stall();

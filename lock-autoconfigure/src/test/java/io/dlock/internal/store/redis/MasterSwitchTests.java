@@ -68,7 +68,7 @@ class MasterSwitchTests extends RedisTestSupport {
 	@Tag("slow")
 	void storeFollowsOneSentinelAndStaysWhenOnlyLaggingOnesRemain() {
 		StoreClient client = connect("a");
-		this.sentinels.get(0).freeze();
+		this.sentinels.get(0).pause();
 		announceFailover(2);
 		awaitSwitch(client);
 		this.sentinels.get(2).rejectConnections();
@@ -83,7 +83,7 @@ class MasterSwitchTests extends RedisTestSupport {
 	@ExtendWith(OutputCaptureExtension.class)
 	void unreachableAndHangingSentinelsDoNotDisturbHealthyConnection(CapturedOutput output) {
 		StoreClient client = connect("a");
-		this.sentinels.get(0).freeze();
+		this.sentinels.get(0).pause();
 		this.sentinels.get(1).close();
 		this.sentinels.get(2).close();
 		assertUndisturbed(client);

@@ -33,7 +33,7 @@ class ReplicaAcksTests {
 	private final RedisServer master = this.applications.redis("--repl-diskless-sync-delay", "0");
 
 	private final RedisServer replica = this.applications
-		.closing(RedisServer.start("--replicaof", this.master.host(), String.valueOf(this.master.port())));
+		.closeAfterTest(RedisServer.start("--replicaof", this.master.host(), String.valueOf(this.master.port())));
 
 	private final TestApplication here = start("here");
 
@@ -41,8 +41,8 @@ class ReplicaAcksTests {
 
 	private TestApplication start(String name) {
 		return this.applications
-			.node(name, this.master, "dlock.replicas.min-acks=1", "dlock.replicas.ack-timeout=300ms")
-			.connected();
+			.start(name, this.master, "dlock.replicas.min-acks=1", "dlock.replicas.ack-timeout=300ms")
+			.awaitConnected();
 	}
 
 	@Test
@@ -69,7 +69,7 @@ class ReplicaAcksTests {
 			.withMessageContaining("dlock.replicas.min-acks");
 		await().until(() -> this.master.cli("EXISTS", "dlock:{a}").equals("0"));
 		this.replica.resume();
-		this.here.connected();
+		this.here.awaitConnected();
 	}
 
 	/**
