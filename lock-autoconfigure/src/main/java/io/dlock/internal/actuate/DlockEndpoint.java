@@ -8,6 +8,7 @@ import io.dlock.LockException;
 import io.dlock.LockHolder;
 import io.dlock.internal.aop.WorkerSupervisor;
 import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.schedule.JobCancellation;
 import io.dlock.internal.schedule.JobOperations;
 import io.dlock.internal.schedule.JobStatus;
 import io.dlock.internal.store.LockStore.LockStatus;
@@ -107,7 +108,7 @@ public class DlockEndpoint {
 		// If the holder is a job, its history must record the revocation. Otherwise, an
 		// execution that ignores the interrupt would count as crashed and be retried
 		// while it is still running.
-		boolean revoked = registry.revoke(holder, JobOperations.createCancellation(lock, user));
+		boolean revoked = registry.revoke(holder, JobCancellation.createMetadata(lock, user));
 		Assert.state(revoked, () -> "Lock '%s' was released by %s in the meantime".formatted(key, holder.instanceId()));
 		logger.warn("Lock '{}' held by {} was force-released by {}", key, holder.instanceId(), user);
 		return new LockReleaseDescriptor(key, holder.instanceId(), holder.fencingToken());

@@ -18,13 +18,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 import io.dlock.LockHolder;
-import io.dlock.internal.aop.JobExecution;
 import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
 import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore.LockStatus;
-import io.dlock.internal.store.LockStore.Metadata;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.core.NestedExceptionUtils;
@@ -39,8 +36,6 @@ public final class JobOperations {
 
 	/** How late an execution may be before its job is reported as overdue. */
 	private static final Duration OVERDUE_THRESHOLD = Duration.ofSeconds(30);
-
-	private static final int MAX_CANCEL_ATTEMPTS = 5;
 
 	private final LockAnnotationBeanPostProcessor postProcessor;
 
@@ -317,80 +312,14 @@ public final class JobOperations {
 
 	/**
 	 * Cancels the running execution of a job, on any instance, or else the retries of its
-	 * failed execution. The lock is only revoked if that execution holds it, because
-	 * other jobs and application code can use the same key.
+	 * failed execution.
 	 * @param name the name of the job, see {@link JobStatus#name()}
 	 * @param user who cancels the job, for the history
 	 * @return whether there was an execution to cancel
 	 */
 	public boolean cancel(String name, String user) {
 		LockAttribute job = findJob(name);
-		if (job == null) {
-			return false;
-		}
-		DefaultLockRegistry registry = this.repository.registry();
-		String key = JobStateRepository.requireKey(job);
-		boolean cancelled = false;
-		// The execution can end, or its retry can start, between the read and the write.
-		for (int attempt = 0; attempt < MAX_CANCEL_ATTEMPTS; attempt++) {
-			LockStatus lock = registry.describe(key);
-			LockHolder holder = lock.holder();
-			Metadata ofRunning = (holder != null) ? createCancellation(viewOf(job, lock, holder), user) : null;
-			if (holder != null && ofRunning != null) {
-				if (registry.revoke(holder, ofRunning)) {
-					return true;
-				}
-				continue;
-			}
-			Metadata ofFailed = createCancellation(viewOf(job, lock, null), user);
-			if (ofFailed == null) {
-				return cancelled;
-			}
-			registry.writeMetadata(key, ofFailed).join();
-			cancelled = true;
-		}
-		throw new IllegalStateException(
-				"Job '%s' kept changing while it was being cancelled. Try again".formatted(name));
-	}
-
-	/** Returns a lock with the given holder, and the history of the given job only. */
-	private static LockStatus viewOf(LockAttribute job, LockStatus lock, @Nullable LockHolder holder) {
-		Map<String, String> metadata = new HashMap<>(lock.metadata());
-		metadata.keySet().retainAll(List.of(JobMetadata.historyName(job)));
-		return new LockStatus(holder, lock.waiters(), metadata, lock.time());
-	}
-
-	/**
-	 * Creates the metadata that records the cancellation of the execution that holds a
-	 * lock or, if the lock is free, of a failed execution that might be retried.
-	 * @param lock the status of the lock
-	 * @param user who cancels the execution
-	 * @return the metadata, or {@code null} if there is no such execution
-	 */
-	public static @Nullable Metadata createCancellation(LockStatus lock, String user) {
-		for (Map.Entry<String, String> entry : lock.metadata().entrySet()) {
-			if (JobMetadata.isHistoryName(entry.getKey())) {
-				JobHistory history = JobHistory.parse(entry.getValue())
-					.reconcile(JobSnapshot.holderToken(lock), "", null);
-				if (isCancellable(history, lock.holder())) {
-					return JobMetadata.history(entry.getKey(), history.withCancellation(lock.time(), user));
-				}
-			}
-		}
-		return null;
-	}
-
-	private static boolean isCancellable(JobHistory history, @Nullable LockHolder holder) {
-		JobExecution latest = history.latest();
-		if (latest == null || latest.state().isFinal()) {
-			return false;
-		}
-		if (holder == null || history.isRunning()) {
-			return true;
-		}
-		// After its maxHold, an execution is recorded as failed but may still be running.
-		// It has ended if its lock is only retained for the minHold.
-		return history.isLockedByLatest(holder) && !GrantId.of(holder).isRetained();
+		return job != null && JobCancellation.cancel(this.repository.registry(), job, user);
 	}
 
 }

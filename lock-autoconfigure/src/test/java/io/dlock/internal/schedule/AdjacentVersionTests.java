@@ -236,7 +236,7 @@ class AdjacentVersionTests {
 					new JobExecution(NIGHT.minus(Duration.ofDays(2)), Instant.ofEpochMilli(1797732000009L),
 							Duration.ofMillis(5), "app:web-1", State.FAILED, 2, 3, "java.io.IOException: full"));
 		assertThat(history.executions().stream().skip(3)).allMatch((execution) -> execution.state() == State.CANCELLED);
-		assertThat(Objects.requireNonNull(JobOperations.createCancellation(lock, "ann")).value()).contains("CANCELLING")
+		assertThat(Objects.requireNonNull(JobCancellation.createMetadata(lock, "ann")).value()).contains("CANCELLING")
 			.doesNotContain("RUNNING");
 	}
 

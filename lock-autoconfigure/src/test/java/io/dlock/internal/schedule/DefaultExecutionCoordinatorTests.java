@@ -199,7 +199,7 @@ class DefaultExecutionCoordinatorTests {
 	@Test
 	void cancelWhenStoreClockIsAheadDoesNotRunTimeAgain() {
 		ScheduledExecution execution = this.one.claim(null).orElseThrow();
-		assertThat(Operator.revoke(this.two.registry, "job", (lock) -> JobOperations.createCancellation(
+		assertThat(Operator.revoke(this.two.registry, "job", (lock) -> JobCancellation.createMetadata(
 				new LockStatus(lock.holder(), List.of(), lock.metadata(), lock.time().plus(HOUR.multipliedBy(4))),
 				"ann")))
 			.isPresent();
@@ -225,7 +225,7 @@ class DefaultExecutionCoordinatorTests {
 	}
 
 	private Optional<LockHolder> cancelJob() {
-		return Operator.revoke(this.two.registry, "job", (lock) -> JobOperations.createCancellation(lock, "ann"));
+		return Operator.revoke(this.two.registry, "job", (lock) -> JobCancellation.createMetadata(lock, "ann"));
 	}
 
 	/** The cancelled execution cleans up for longer than its lock is kept. */

@@ -446,7 +446,7 @@ class JobOutcomesTests {
 		}
 
 		void cancel() {
-			assertThat(Operator.revoke(this.registry, KEY, (lock) -> JobOperations.createCancellation(lock, "ann")))
+			assertThat(Operator.revoke(this.registry, KEY, (lock) -> JobCancellation.createMetadata(lock, "ann")))
 				.isPresent();
 		}
 
