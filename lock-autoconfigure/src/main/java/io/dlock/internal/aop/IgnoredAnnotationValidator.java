@@ -13,15 +13,20 @@ import java.util.stream.Stream;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.factory.DisposableBean;
+import org.springframework.beans.factory.InitializingBean;
+import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.core.annotation.MergedAnnotationPredicates;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.ObjectUtils;
 import org.springframework.util.StringUtils;
 
 /**
@@ -32,6 +37,10 @@ final class IgnoredAnnotationValidator {
 
 	private static final Set<Class<? extends Annotation>> TYPES = Set.of(SingletonJob.class, SingletonWorker.class,
 			WithLock.class);
+
+	/** Matched by name because the annotations are optional. */
+	private static final List<String> CALLBACK_ANNOTATIONS = List.of("jakarta.annotation.PostConstruct",
+			"jakarta.annotation.PreDestroy", "javax.annotation.PostConstruct", "javax.annotation.PreDestroy");
 
 	private static final Logger logger = LoggerFactory.getLogger(IgnoredAnnotationValidator.class);
 
@@ -65,6 +74,35 @@ final class IgnoredAnnotationValidator {
 				}
 			}
 		}
+	}
+
+	/**
+	 * Rejects an annotated initialization or destruction callback, which Spring invokes
+	 * on the target of the proxy.
+	 * @param definition the bean's definition, or {@code null} if it has none
+	 */
+	static void validateCallbacks(Class<?> beanClass, @Nullable AbstractBeanDefinition definition) {
+		for (Method method : BeanIntrospector.findMethods(beanClass, LockAttributeSource::isIntercepted)) {
+			if (isCallback(method, beanClass, definition)) {
+				throw new InvalidLockAnnotationException(method, "Spring invokes lifecycle callbacks without the proxy,"
+						+ " so the method would run without its lock. Use LockRegistry in the callback, or call an"
+						+ " annotated method of another bean from it");
+			}
+		}
+	}
+
+	private static boolean isCallback(Method method, Class<?> beanClass, @Nullable AbstractBeanDefinition definition) {
+		if (method.getParameterCount() > 0) {
+			return false;
+		}
+		String name = method.getName();
+		MergedAnnotations annotations = MergedAnnotations.from(method, SearchStrategy.TYPE_HIERARCHY);
+		boolean annotated = CALLBACK_ANNOTATIONS.stream().anyMatch(annotations::isPresent);
+		boolean implemented = (name.equals("afterPropertiesSet") && InitializingBean.class.isAssignableFrom(beanClass))
+				|| (name.equals("destroy") && DisposableBean.class.isAssignableFrom(beanClass));
+		boolean configured = definition != null && (ObjectUtils.containsElement(definition.getInitMethodNames(), name)
+				|| ObjectUtils.containsElement(definition.getDestroyMethodNames(), name));
+		return annotated || implemented || configured;
 	}
 
 	/**

@@ -29,6 +29,8 @@ import org.springframework.aop.support.ComposablePointcut;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
 import org.springframework.beans.factory.NamedBean;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.context.ApplicationContext;
 import org.springframework.core.Ordered;
 import org.springframework.core.annotation.AnnotationAwareOrderComparator;
@@ -51,6 +53,8 @@ import org.springframework.util.ClassUtils;
  */
 public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdvisingPostProcessor {
 
+	private final ApplicationContext context;
+
 	private final LockAttributeSource attributeSource;
 
 	private final Advisor jobAdvisor;
@@ -67,6 +71,7 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 			ExecutionCoordinator coordinator, Supplier<ObservationRegistry> observationRegistry) {
 		setBeforeExistingAdvisors(true);
 		setOrder(Ordered.HIGHEST_PRECEDENCE + 1);
+		this.context = context;
 		this.attributeSource = new LockAttributeSource(context);
 		Pointcut jobMethods = new AnnotationMatchingPointcut(null, SingletonJob.class, true);
 		Pointcut withLockMethods = new AnnotationMatchingPointcut(null, WithLock.class, true);
@@ -110,6 +115,22 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 			}
 		}
 		return find(AopProxyUtils.getSingletonTarget(bean), method);
+	}
+
+	/** Validates the lifecycle callbacks before any of them can run without its lock. */
+	@Override
+	public Object postProcessBeforeInitialization(Object bean, String beanName) {
+		Class<?> beanClass = ClassUtils.getUserClass(BeanIntrospector.targetClass(bean));
+		if (isEligible(beanClass)) {
+			IgnoredAnnotationValidator.validateCallbacks(beanClass, findDefinition(beanName));
+		}
+		return bean;
+	}
+
+	private @Nullable AbstractBeanDefinition findDefinition(String beanName) {
+		var beanFactory = (ConfigurableListableBeanFactory) this.context.getAutowireCapableBeanFactory();
+		return beanFactory.containsBeanDefinition(beanName)
+				? (AbstractBeanDefinition) beanFactory.getMergedBeanDefinition(beanName) : null;
 	}
 
 	@Override

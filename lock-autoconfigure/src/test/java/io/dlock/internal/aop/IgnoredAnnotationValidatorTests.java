@@ -7,6 +7,8 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
+import jakarta.annotation.PostConstruct;
+import jakarta.annotation.PreDestroy;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -14,6 +16,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.beans.factory.DisposableBean;
+import org.springframework.beans.factory.InitializingBean;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
@@ -58,7 +62,17 @@ class IgnoredAnnotationValidatorTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(classes = { Repeated.class, Refined.class })
+	@ValueSource(classes = { LockedPostConstruct.class, LockedPreDestroy.class, LockedInitializingBean.class,
+			LockedDisposableBean.class, LockedInitMethod.class, LockedDestroyMethod.class })
+	void startupWhenLifecycleCallbackIsAnnotatedFailsBeforeItRuns(Class<?> type) {
+		this.runner.withUserConfiguration(type)
+			.run((context) -> assertThat(context).getFailure()
+				.rootCause()
+				.hasMessageContaining("Spring invokes lifecycle callbacks without the proxy"));
+	}
+
+	@ParameterizedTest
+	@ValueSource(classes = { Repeated.class, Refined.class, Migration.class })
 	void startupWhenEveryDeclaredLockIsAcquiredSucceeds(Class<?> type) {
 		this.runner.withUserConfiguration(type).run((context) -> assertThat(context).hasNotFailed());
 	}
@@ -270,6 +284,74 @@ class IgnoredAnnotationValidatorTests {
 			ProxyFactory factory = new ProxyFactory(Orders.class, Stock.class);
 			factory.addAdvice((MethodInterceptor) (invocation) -> null);
 			return factory.getProxy();
+		}
+
+	}
+
+	static class LockedPostConstruct {
+
+		@PostConstruct
+		@OrdersLock
+		public void migrate() {
+			throw new IllegalStateException("Invoked without the lock");
+		}
+
+	}
+
+	static class LockedPreDestroy {
+
+		@PreDestroy
+		@SingletonJob
+		public void cleanUp() {
+		}
+
+	}
+
+	static class LockedInitializingBean implements InitializingBean {
+
+		@Override
+		@WithLock
+		public void afterPropertiesSet() {
+		}
+
+	}
+
+	static class LockedDisposableBean implements DisposableBean {
+
+		@Override
+		@WithLock
+		public void destroy() {
+		}
+
+	}
+
+	static class LockedInitMethod {
+
+		@Bean(initMethod = "migrate")
+		Migration migration() {
+			return new Migration();
+		}
+
+	}
+
+	static class LockedDestroyMethod {
+
+		@Bean(destroyMethod = "migrate")
+		Migration migration() {
+			return new Migration();
+		}
+
+	}
+
+	static class Migration {
+
+		@WithLock
+		public void migrate() {
+		}
+
+		/** Not a callback, because the class does not implement DisposableBean. */
+		@WithLock
+		public void destroy() {
 		}
 
 	}
