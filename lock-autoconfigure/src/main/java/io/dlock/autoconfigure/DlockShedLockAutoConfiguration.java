@@ -23,6 +23,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Conditional;
+import org.springframework.context.annotation.Lazy;
 import org.springframework.scheduling.support.ScheduledMethodRunnable;
 
 /**
@@ -44,6 +45,7 @@ public final class DlockShedLockAutoConfiguration {
 	 * means that the lock is held. Every other failure is thrown.
 	 */
 	@Bean
+	@Lazy(false) // ShedLock's first lookup may come from a destruction callback.
 	@ConditionalOnBean(DefaultLockRegistry.class)
 	@ConditionalOnMissingBean
 	LockProvider dlockLockProvider(ObjectProvider<LockRegistry> locks) {

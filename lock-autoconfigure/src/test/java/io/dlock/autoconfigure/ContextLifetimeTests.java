@@ -36,6 +36,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.support.StaticListableBeanFactory;
+import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.context.LifecycleAutoConfiguration;
 import org.springframework.boot.jdbc.DataSourceBuilder;
@@ -103,6 +104,17 @@ class ContextLifetimeTests {
 			.withBean(Cleanup.class)
 			.withBean(AnnotatedService.class)
 			.run((context) -> assertThat(context).hasNotFailed());
+		assertThat(this.journal.entries).containsExactly("locked", "job", "shedlock");
+	}
+
+	@Test
+	void annotationsWorkOnDestructionWithLazyInitialization() {
+		runner(Store.MEMORY).withUserConfiguration(ShedLock.class)
+			.withInitializer(
+					(context) -> context.addBeanFactoryPostProcessor(new LazyInitializationBeanFactoryPostProcessor()))
+			.withBean(Cleanup.class)
+			.withBean(AnnotatedService.class)
+			.run((context) -> context.getBean(Cleanup.class));
 		assertThat(this.journal.entries).containsExactly("locked", "job", "shedlock");
 	}
 
