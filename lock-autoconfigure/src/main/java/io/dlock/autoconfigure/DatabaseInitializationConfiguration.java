@@ -50,12 +50,12 @@ class DatabaseInitializationConfiguration {
 			if (!ex.contains(BeanCurrentlyInCreationException.class)) {
 				throw ex;
 			}
+			// With this cause, Spring Boot would report a dependency cycle instead.
 			throw new IllegalStateException(
 					("A lock was requested while database initializer '%s' was being created, but"
 							+ " dlock's tables are only available after database initialization. Acquire the lock in a bean"
-							+ " that the initializer does not use")
-						.formatted(initializer),
-					ex);
+							+ " that the initializer does not use. Flyway and Liquibase need no lock, because they have their own")
+						.formatted(initializer));
 		}
 	}
 

@@ -234,7 +234,8 @@ class ContextLifetimeTests {
 	void lockInDependencyOfDatabaseInitializerFailsStartup() {
 		runner(Store.JDBC).withUserConfiguration(Migration.class, MigrationCallback.class)
 			.run((context) -> assertThat(context).getFailure()
-				.hasStackTraceContaining("A lock was requested while database initializer 'migrator'"));
+				.rootCause()
+				.hasMessageContaining("A lock was requested while database initializer 'migrator'"));
 	}
 
 	@Test
