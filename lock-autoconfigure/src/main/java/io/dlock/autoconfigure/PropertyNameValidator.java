@@ -15,6 +15,7 @@ import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.source.ConfigurationProperty;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName.Form;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.boot.context.properties.source.IterableConfigurationPropertySource;
@@ -101,10 +102,8 @@ final class PropertyNameValidator implements BeanFactoryPostProcessor {
 			// YAML represents a section without entries as an empty value.
 			return !type.isRecord() || value.toString().isEmpty();
 		}
-		if (name.isNumericIndex(name.getNumberOfElements() - 1)) {
-			return this.types.get(name.getParent()) == List.class;
-		}
-		return false;
+		// The binder accepts an index with or without brackets.
+		return this.types.get(name.getParent()) == List.class && name.getLastElement(Form.ORIGINAL).matches("\\d+");
 	}
 
 	/** Returns the properties found by the most specific rule that finds any. */
@@ -113,7 +112,8 @@ final class PropertyNameValidator implements BeanFactoryPostProcessor {
 		String lastElement = name.substring(name.lastIndexOf('.') + 1);
 		String section = name.substring(0, name.lastIndexOf('.') + 1);
 		List<Predicate<String>> rules = List.of((known) -> known.equals(ALIASES.get(name)),
-				(known) -> editDistance(normalize(known), name) <= 1, (known) -> name.endsWith("." + normalize(known)),
+				(known) -> editDistance(normalize(known), name) <= 1,
+				(known) -> name.startsWith(normalize(known) + "."), (known) -> name.endsWith("." + normalize(known)),
 				(known) -> name.length() > 2 * MAX_EDIT_DISTANCE
 						&& editDistance(normalize(known), name) <= MAX_EDIT_DISTANCE,
 				(known) -> normalize(known).contains(lastElement),

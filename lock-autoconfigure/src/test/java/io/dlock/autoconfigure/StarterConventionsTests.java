@@ -71,7 +71,7 @@ class StarterConventionsTests {
 			"dlock.lead[0], dlock.leader-election.keys", "dlock.redis.host, dlock.host", "dlock.enable, dlock.enabled",
 			"dlock.ssl, dlock.ssl.enabled", "dlock.hosts, dlock.host", "dlock.wait-for, dlock.wait-timeout",
 			"dlock.timeout, dlock.command-timeout", "dlock.redis.pasword, dlock.password",
-			"dlock.lease-time, dlock.ttl" })
+			"dlock.lease-time, dlock.ttl", "dlock.sentinel.nodes[0].host, dlock.sentinel.nodes" })
 	void unknownPropertyFailsStartupWithSuggestion(String name, String suggestion) {
 		this.runner.withPropertyValues(name + "=secret")
 			.run((context) -> assertThat(DlockPropertiesTests.analyze(context.getStartupFailure()).getDescription())
@@ -106,6 +106,14 @@ class StarterConventionsTests {
 				.addFirst(new SystemEnvironmentPropertySource("test-systemEnvironment",
 						Map.of("DLOCK_SERVICE_HOST", "10.0.0.1"))))
 			.run((context) -> assertThat(context).hasNotFailed());
+	}
+
+	/** Config trees and secret stores name list elements this way. */
+	@Test
+	void listIndexWithoutBracketsIsAccepted() {
+		this.runner.withPropertyValues("dlock.leader-election.keys.0=a", "dlock.leader-election.keys.1=b")
+			.run((context) -> assertThat(context.getBean(DlockProperties.class).leaderElection().keys())
+				.containsExactly("a", "b"));
 	}
 
 	@Test
