@@ -86,10 +86,17 @@ public final class DlockAutoConfiguration {
 		// is requested.
 		registry.setOnDemandStarter(() -> {
 			if (context.isActive()) {
-				lifecycle.ifAvailable(RegistryLifecycle::openOnDemand);
+				requireLifecycle(lifecycle).openOnDemand();
 			}
 		});
 		return registry;
+	}
+
+	private static RegistryLifecycle requireLifecycle(ObjectProvider<RegistryLifecycle> lifecycle) {
+		return lifecycle.getIfAvailable(() -> {
+			throw new IllegalStateException("dlock cannot start its LockRegistry because the bean has been wrapped or"
+					+ " replaced. To decorate the registry, use a Spring AOP proxy");
+		});
 	}
 
 	private static LockStore store(ObjectProvider<LockStore> stores, DlockProperties properties) {

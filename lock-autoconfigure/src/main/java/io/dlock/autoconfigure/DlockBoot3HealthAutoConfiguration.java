@@ -1,5 +1,6 @@
 package io.dlock.autoconfigure;
 
+import io.dlock.LockRegistry;
 import io.dlock.internal.actuate.LockHealth;
 import io.dlock.internal.core.DefaultLockRegistry;
 import org.aopalliance.intercept.MethodInterceptor;
@@ -38,11 +39,11 @@ public final class DlockBoot3HealthAutoConfiguration {
 
 	@Bean
 	@ConditionalOnMissingBean(name = "dlockHealthIndicator")
-	ProxyFactoryBean dlockHealthIndicator(ObjectProvider<DefaultLockRegistry> registry) {
+	ProxyFactoryBean dlockHealthIndicator(ObjectProvider<LockRegistry> registry) {
 		ProxyFactoryBean indicator = new ProxyFactoryBean();
 		indicator.setInterfaces(ClassUtils.resolveClassName(HEALTH_PACKAGE + "HealthIndicator", null));
 		indicator.addAdvice((MethodInterceptor) (invocation) -> {
-			LockHealth health = LockHealth.of(registry.getIfAvailable());
+			LockHealth health = LockHealth.of(RegistryLifecycle.findDefault(registry));
 			// The method is either health() or getHealth(boolean includeDetails).
 			Object[] arguments = invocation.getArguments();
 			boolean includeDetails = arguments.length == 0 || Boolean.TRUE.equals(arguments[0]);

@@ -1,5 +1,6 @@
 package io.dlock.autoconfigure;
 
+import io.dlock.LockRegistry;
 import io.dlock.internal.actuate.Dashboard;
 import io.dlock.internal.actuate.DashboardEndpointWebExtension;
 import io.dlock.internal.actuate.DlockEndpoint;
@@ -39,9 +40,10 @@ public final class DlockEndpointAutoConfiguration {
 
 	@Bean
 	@ConditionalOnMissingBean
-	DlockEndpoint dlockEndpoint(ObjectProvider<DefaultLockRegistry> registry, ObjectProvider<JobOperations> jobs,
+	DlockEndpoint dlockEndpoint(ObjectProvider<LockRegistry> registry, ObjectProvider<JobOperations> jobs,
 			ObjectProvider<WorkerSupervisor> workers) {
-		return new DlockEndpoint(registry::getObject, () -> jobs.stream().toList(), () -> workers.stream().toList());
+		return new DlockEndpoint(() -> (DefaultLockRegistry) RegistryLifecycle.unwrap(registry.getObject()),
+				() -> jobs.stream().toList(), () -> workers.stream().toList());
 	}
 
 	@Bean

@@ -1,5 +1,6 @@
 package io.dlock.autoconfigure;
 
+import io.dlock.LockRegistry;
 import io.dlock.internal.actuate.LockHealth;
 import io.dlock.internal.core.DefaultLockRegistry;
 
@@ -28,9 +29,9 @@ public final class DlockHealthAutoConfiguration {
 
 	@Bean
 	@ConditionalOnMissingBean(name = "dlockHealthIndicator")
-	HealthIndicator dlockHealthIndicator(ObjectProvider<DefaultLockRegistry> registry) {
+	HealthIndicator dlockHealthIndicator(ObjectProvider<LockRegistry> registry) {
 		return () -> {
-			LockHealth health = LockHealth.of(registry.getIfAvailable());
+			LockHealth health = LockHealth.of(RegistryLifecycle.findDefault(registry));
 			return Health.status(health.status()).withDetails(health.details()).build();
 		};
 	}

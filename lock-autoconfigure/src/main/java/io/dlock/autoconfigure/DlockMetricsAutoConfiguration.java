@@ -39,7 +39,7 @@ public final class DlockMetricsAutoConfiguration {
 	@ConditionalOnBean(value = LockRegistry.class, search = SearchStrategy.CURRENT)
 	@ConditionalOnMissingBean
 	LockMetrics dlockMetrics(ObjectProvider<LockRegistry> registry) {
-		return new LockMetrics(registry::getObject);
+		return new LockMetrics(() -> RegistryLifecycle.unwrap(registry.getObject()));
 	}
 
 	@Bean

@@ -11,12 +11,14 @@ import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.InstanceStatus;
 import io.dlock.internal.memory.InMemoryLocks;
 import io.dlock.internal.store.LockStore;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.beans.factory.BeanCreationNotAllowedException;
 import org.springframework.beans.factory.DisposableBean;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
@@ -74,6 +76,11 @@ final class RegistryLifecycle implements SmartLifecycle, DisposableBean {
 	/** Returns the registry behind any AOP proxies. */
 	static LockRegistry unwrap(LockRegistry registry) {
 		return (AopProxyUtils.getSingletonTarget(registry) instanceof LockRegistry target) ? unwrap(target) : registry;
+	}
+
+	/** Returns dlock's own registry, or {@code null} if it has been replaced. */
+	static @Nullable DefaultLockRegistry findDefault(ObjectProvider<LockRegistry> registry) {
+		return (unwrap(registry.getObject()) instanceof DefaultLockRegistry found) ? found : null;
 	}
 
 	/** Opens the registry for an initialization or destruction callback. */

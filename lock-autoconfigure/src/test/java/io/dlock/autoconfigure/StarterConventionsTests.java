@@ -11,21 +11,29 @@ import io.dlock.LockKind;
 import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.event.LockAcquiredEvent;
+import io.dlock.internal.actuate.DlockEndpoint;
+import io.dlock.internal.actuate.LockMetrics;
+import io.dlock.internal.memory.InMemoryLocks;
 import io.dlock.testing.EventRecorder;
 import io.dlock.testing.TestApplication;
+import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.mockito.AdditionalAnswers;
 
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.beans.factory.support.RootBeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
+import org.springframework.boot.health.contributor.HealthIndicator;
+import org.springframework.boot.health.contributor.Status;
 import org.springframework.boot.jdbc.DataSourceBuilder;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
@@ -48,6 +56,7 @@ import org.springframework.scheduling.config.ScheduledTaskRegistrar;
 import org.springframework.stereotype.Component;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.mockito.BDDMockito.given;
 import static org.mockito.Mockito.mock;
@@ -98,6 +107,14 @@ class StarterConventionsTests {
 			.run((context) -> assertThat(context).hasSingleBean(LockRegistry.class));
 	}
 
+	/** Config trees and secret stores name list elements this way. */
+	@Test
+	void listIndexWithoutBracketsIsAccepted() {
+		this.runner.withPropertyValues("dlock.leader-election.keys.0=a", "dlock.leader-election.keys.1=b")
+			.run((context) -> assertThat(context.getBean(DlockProperties.class).leaderElection().keys())
+				.containsExactly("a", "b"));
+	}
+
 	@Test
 	void unknownEnvironmentVariablesAreIgnored() {
 		this.runner
@@ -106,14 +123,6 @@ class StarterConventionsTests {
 				.addFirst(new SystemEnvironmentPropertySource("test-systemEnvironment",
 						Map.of("DLOCK_SERVICE_HOST", "10.0.0.1"))))
 			.run((context) -> assertThat(context).hasNotFailed());
-	}
-
-	/** Config trees and secret stores name list elements this way. */
-	@Test
-	void listIndexWithoutBracketsIsAccepted() {
-		this.runner.withPropertyValues("dlock.leader-election.keys.0=a", "dlock.leader-election.keys.1=b")
-			.run((context) -> assertThat(context.getBean(DlockProperties.class).leaderElection().keys())
-				.containsExactly("a", "b"));
 	}
 
 	@Test
@@ -207,6 +216,43 @@ class StarterConventionsTests {
 				assertThat(context.getBean(EventRecorder.class).events()).isNotEmpty()
 					.allMatch((event) -> event.getKind() == LockKind.JOB);
 			});
+	}
+
+	@Test
+	void proxiedRegistrySupportsActuator() {
+		try (ConfigurableApplicationContext context = TestApplication
+			.builder(AllAutoConfigurations.class, RegistryLifecycleTests.Proxies.class)
+			.run("--dlock.store=memory", "--spring.jmx.enabled=true",
+					"--management.endpoints.jmx.exposure.include=dlock")) {
+			context.getBean(LockRegistry.class).obtain("a").run(() -> {
+				assertThat(context.getBean(DlockEndpoint.class).instance().heldLocks()).hasSize(1);
+			});
+			context.getBean(InMemoryLocks.class).setAvailable(false);
+			assertThat(context.getBean("dlockHealthIndicator", HealthIndicator.class).health().getStatus())
+				.isEqualTo(Status.DOWN);
+			MeterRegistry meters = new SimpleMeterRegistry();
+			context.getBean(LockMetrics.class).bindTo(meters);
+			assertThat(meters.get("dlock.store.available").gauge().value()).isZero();
+		}
+	}
+
+	@Test
+	void registryBehindPlainDecoratorExplainsWhyItIsNotRunning() {
+		this.runner.withBean(BeanPostProcessor.class, () -> new BeanPostProcessor() {
+
+			@Override
+			public Object postProcessAfterInitialization(Object bean, String name) {
+				return (bean instanceof LockRegistry) ? mock(LockRegistry.class, AdditionalAnswers.delegatesTo(bean))
+						: bean;
+			}
+
+		})
+			.withPropertyValues("dlock.store=jdbc")
+			.withBean(DataSource.class,
+					() -> DataSourceBuilder.create().url("jdbc:h2:mem:" + UUID.randomUUID()).build())
+			.run((context) -> assertThatIllegalStateException()
+				.isThrownBy(context.getBean(LockRegistry.class).obtain("a")::tryLock)
+				.withMessageContaining("Spring AOP proxy"));
 	}
 
 	@Test
