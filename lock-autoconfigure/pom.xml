@@ -267,6 +267,27 @@
 					<artifactId>spring-boot-starter-data-jpa</artifactId>
 					<scope>test</scope>
 				</dependency>
+				<!-- For the order of migrations and dlock's tables. Spring Boot 3 needs only the first two. -->
+				<dependency>
+					<groupId>org.flywaydb</groupId>
+					<artifactId>flyway-core</artifactId>
+					<scope>test</scope>
+				</dependency>
+				<dependency>
+					<groupId>org.liquibase</groupId>
+					<artifactId>liquibase-core</artifactId>
+					<scope>test</scope>
+				</dependency>
+				<dependency>
+					<groupId>org.springframework.boot</groupId>
+					<artifactId>spring-boot-flyway</artifactId>
+					<scope>test</scope>
+				</dependency>
+				<dependency>
+					<groupId>org.springframework.boot</groupId>
+					<artifactId>spring-boot-liquibase</artifactId>
+					<scope>test</scope>
+				</dependency>
 				<!-- ShedLock's annotations, and its test suite for lock providers. -->
 				<dependency>
 					<groupId>net.javacrumbs.shedlock</groupId>
