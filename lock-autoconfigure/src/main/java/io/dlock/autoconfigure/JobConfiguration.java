@@ -131,7 +131,8 @@ class JobConfiguration {
 
 	@Bean
 	WorkerSupervisor dlockWorkerSupervisor(ApplicationContext context, LockAnnotationBeanPostProcessor postProcessor) {
-		return new WorkerSupervisor(context, postProcessor);
+		return new WorkerSupervisor(context, postProcessor,
+				() -> RegistryLifecycle.unwrap(context.getBean(LockRegistry.class)));
 	}
 
 	/**

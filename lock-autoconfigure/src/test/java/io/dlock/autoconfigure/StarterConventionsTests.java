@@ -10,9 +10,11 @@ import javax.sql.DataSource;
 import io.dlock.LockKind;
 import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
+import io.dlock.annotation.SingletonWorker;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.actuate.LockMetrics;
+import io.dlock.internal.aop.WorkerSupervisor;
 import io.dlock.internal.memory.InMemoryLocks;
 import io.dlock.testing.EventRecorder;
 import io.dlock.testing.TestApplication;
@@ -219,6 +221,19 @@ class StarterConventionsTests {
 	}
 
 	@Test
+	void proxiedRegistrySupportsWorkers() {
+		this.runner.withUserConfiguration(RegistryLifecycleTests.Proxies.class)
+			.withBean(Importer.class)
+			.withBean(EventRecorder.class)
+			.run((context) -> {
+				context.getBean(WorkerSupervisor.class).onApplicationReady();
+				EventRecorder recorder = context.getBean(EventRecorder.class);
+				recorder.await("Acquired import");
+				assertThat(recorder.events()).allMatch((event) -> event.getKind() == LockKind.LEADERSHIP);
+			});
+	}
+
+	@Test
 	void proxiedRegistrySupportsActuator() {
 		try (ConfigurableApplicationContext context = TestApplication
 			.builder(AllAutoConfigurations.class, RegistryLifecycleTests.Proxies.class)
@@ -330,6 +345,14 @@ class StarterConventionsTests {
 
 		@Override
 		@SingletonJob("job")
+		public void run() {
+		}
+
+	}
+
+	static class Importer {
+
+		@SingletonWorker("import")
 		public void run() {
 		}
 

@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 import io.dlock.LockHolder;
@@ -43,6 +44,8 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 
 	private final LockAttributeSource attributeSource;
 
+	private final Supplier<LockRegistry> registry;
+
 	/** The names of the beans whose workers have been registered or reported. */
 	private final Set<String> knownBeans = ConcurrentHashMap.newKeySet();
 
@@ -56,8 +59,10 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 
 	private volatile boolean running;
 
-	public WorkerSupervisor(ApplicationContext context, LockAnnotationBeanPostProcessor postProcessor) {
+	public WorkerSupervisor(ApplicationContext context, LockAnnotationBeanPostProcessor postProcessor,
+			Supplier<LockRegistry> registry) {
 		this.context = context;
+		this.registry = registry;
 		this.postProcessor = postProcessor;
 		this.attributeSource = postProcessor.attributeSource();
 	}
@@ -128,7 +133,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 		// Fails if the bean is a JDK proxy whose interfaces do not declare the method.
 		AopUtils.selectInvocableMethod(attribute.method(), bean.getClass());
 		String key = attribute.resolveKeys(new Object[0]).get(0);
-		Worker duplicate = workersByKey.put(key, new Worker(key, attribute, this::registry, this::isRunning));
+		Worker duplicate = workersByKey.put(key, new Worker(key, attribute, this.registry, this::isRunning));
 		if (duplicate != null) {
 			throw new InvalidLockAnnotationException(attribute.method(),
 					"Key '%s' is also used by %s, so only one of them would ever run. Give each worker a unique key"
@@ -153,15 +158,11 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 		}
 	}
 
-	private LockRegistry registry() {
-		return this.context.getBean(LockRegistry.class);
-	}
-
 	/**
 	 * Starts the workers. Until this method is called, {@link #start()} has no effect.
 	 */
 	public void onApplicationReady() {
-		boolean mockRegistry = registry().instanceId() == null;
+		boolean mockRegistry = this.registry.get().instanceId() == null;
 		if (mockRegistry && !this.workers.obtain().isEmpty()) {
 			logger.warn("Workers {} will not run because the LockRegistry bean is a mock. To run them in a test, remove"
 					+ " the mock and set dlock.store=memory", activeByName().keySet());

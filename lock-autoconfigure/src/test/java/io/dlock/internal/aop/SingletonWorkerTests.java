@@ -360,7 +360,8 @@ class SingletonWorkerTests {
 			context.registerBean(LockAnnotationBeanPostProcessor.class,
 					() -> new LockAnnotationBeanPostProcessor(context, () -> registry, AopTestContext.NO_SCHEDULER,
 							() -> ObservationRegistry.NOOP));
-			context.registerBean(WorkerSupervisor.class);
+			context.registerBean(WorkerSupervisor.class, () -> new WorkerSupervisor(context,
+					context.getBean(LockAnnotationBeanPostProcessor.class), () -> registry));
 			context.refresh();
 			context.getBean(WorkerSupervisor.class).onApplicationReady();
 			this.work.awaitCall(1);
