@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -57,6 +58,9 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	/** The signals that release the delayed acquisitions, by grant id. */
 	private final Map<String, CompletableFuture<Void>> delayedAcquisitions = new ConcurrentHashMap<>();
+
+	/** The outstanding results of {@link #failOnClose}. */
+	private final Set<CompletableFuture<?>> pendingResults = ConcurrentHashMap.newKeySet();
 
 	private volatile @Nullable String notificationError;
 
@@ -249,6 +253,21 @@ abstract class ConnectionSet implements AutoCloseable {
 		this.connections.forEach((connection) -> connection.addListener(listener));
 	}
 
+	/**
+	 * Fails the given result if it is still outstanding when this set is closed. Lettuce
+	 * never completes a command that it buffers just after its connection was closed, so
+	 * the caller would otherwise wait for the timeout instead of retrying.
+	 */
+	@SuppressWarnings("CollectionUndefinedEquality") // Futures are compared by identity.
+	final <T> CompletableFuture<T> failOnClose(CompletableFuture<T> result) {
+		this.pendingResults.add(result);
+		CompletableFuture<T> unused = result.whenComplete((value, failure) -> this.pendingResults.remove(result));
+		if (isLost()) { // The connector thread may have finished close() already.
+			result.completeExceptionally(awaitLoss());
+		}
+		return result;
+	}
+
 	/** Marks this set as lost, which makes the connector close and replace it. */
 	final void abandon(String reason) {
 		this.loss.complete(new RedisConnectionException(reason));
@@ -275,6 +294,7 @@ abstract class ConnectionSet implements AutoCloseable {
 			.map(StatefulConnection::closeAsync)
 			.toArray(CompletableFuture[]::new);
 		this.timer.withTimeout(CompletableFuture.allOf(closing), CLOSE_TIMEOUT).exceptionally((ignored) -> null).join();
+		this.pendingResults.forEach((result) -> result.completeExceptionally(awaitLoss()));
 	}
 
 }

@@ -180,8 +180,10 @@ public final class RedisLockStore implements LockStore {
 				.failedFuture(new CommandNotSentException(description() + " is not started", null, false));
 		}
 		try {
-			return connector.timer()
-				.withTimeout(operation.apply(connector.connections()), this.commandTimeout.multipliedBy(2))
+			ConnectionSet connections = connector.connections();
+			CompletableFuture<T> result = connector.timer()
+				.withTimeout(operation.apply(connections), this.commandTimeout.multipliedBy(2));
+			return connections.failOnClose(result)
 				.exceptionallyCompose((failure) -> CompletableFuture.failedFuture(handleFailure(failure, connector)));
 		}
 		catch (RuntimeException | Error ex) {

@@ -29,8 +29,11 @@ import io.dlock.testing.TcpProxy;
 import io.dlock.testing.TestConnectionFactories;
 import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.ClientOptions;
+import io.lettuce.core.RedisAsyncCommandsImpl;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.TimeoutOptions;
+import io.lettuce.core.api.StatefulRedisConnection;
+import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.codec.StringCodec;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Tag;
@@ -51,8 +54,10 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
+import static org.mockito.AdditionalAnswers.delegatesTo;
 import static org.mockito.Mockito.doAnswer;
 import static org.mockito.Mockito.doReturn;
+import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.spy;
 
 /**
@@ -259,6 +264,25 @@ class ConnectionTests extends RedisTestSupport {
 		await().until(() -> this.server.cli("CLIENT", "LIST").contains("cmd=evalsha"));
 		this.server.kill();
 		assertThat(failure(result::join)).isNotInstanceOf(CommandNotSentException.class);
+	}
+
+	/** Lettuce can lose a command that is written while its connection is closing. */
+	@Test
+	void commandThatClientDropsFailsWhenConnectionIsLost() {
+		RedisClient client = spy((RedisClient) this.factory.getRequiredNativeClient());
+		StatefulRedisConnection<String, String> connection = client.connect();
+		AtomicReference<RedisAsyncCommands<String, String>> commands = new AtomicReference<>(connection.async());
+		StatefulRedisConnection<String, String> lossy = mock(delegatesTo(connection));
+		doAnswer((call) -> commands.get()).when(lossy).async();
+		doReturn(lossy).doCallRealMethod().when(client).connect(StringCodec.UTF8);
+		LettuceConnectionFactory factory = spy(this.factory);
+		doReturn(client).when(factory).getRequiredNativeClient();
+		StoreClient one = StoreClient.start("app:one", store(factory));
+		StatefulRedisConnection<String, String> dropping = mock();
+		commands.set(new RedisAsyncCommandsImpl<>(dropping, StringCodec.UTF8));
+		CompletableFuture<?> result = one.store().describe(KEY).toCompletableFuture();
+		this.server.cli("CLIENT", "KILL", "TYPE", "normal");
+		assertThat(failure(result::join)).hasMessage("a connection was closed");
 	}
 
 	@Test
