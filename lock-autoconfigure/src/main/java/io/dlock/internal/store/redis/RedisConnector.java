@@ -42,7 +42,11 @@ final class RedisConnector {
 	/** Lettuce waits forever if it cannot start a thread for the connection. */
 	private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(20);
 
-	private static final Duration STOP_TIMEOUT = Duration.ofSeconds(1);
+	/**
+	 * Covers a connection attempt that is in progress. The first one also loads the
+	 * client's classes, which takes seconds on a busy machine.
+	 */
+	private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
 
 	/** Connections that are lost sooner than this indicate an unusable server. */
 	private static final Duration MIN_STABLE_LIFETIME = Duration.ofSeconds(2);
@@ -103,8 +107,8 @@ final class RedisConnector {
 	}
 
 	/**
-	 * Closes the connections, and briefly waits for the connector thread. Otherwise
-	 * Lettuce would log errors about open connections when it is shut down next.
+	 * Closes the connections, and waits for the connector thread. Lettuce is shut down
+	 * next, and would log errors about connections that are still opening or closing.
 	 */
 	void stop() {
 		this.stopSignal.countDown();

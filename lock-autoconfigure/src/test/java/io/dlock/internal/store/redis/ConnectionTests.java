@@ -26,6 +26,7 @@ import io.dlock.internal.store.StoreClient;
 import io.dlock.testing.NewThreads;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
+import io.dlock.testing.TestApplications;
 import io.dlock.testing.TestConnectionFactories;
 import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.ClientOptions;
@@ -394,6 +395,23 @@ class ConnectionTests extends RedisTestSupport {
 			awaitCleanup();
 			assertThat(listener.connections()).isEmpty();
 		}
+	}
+
+	/** Netty logs errors if the client is shut down while it is opening a connection. */
+	@Test
+	void stopWaitsForSlowConnectionAttempt() {
+		CompletableFuture<Void> initializing = new CompletableFuture<>();
+		LettuceConnectionFactory slow = spy(this.factory);
+		doAnswer((call) -> {
+			initializing.complete(null);
+			TestApplications.sleep(Duration.ofMillis(1500));
+			throw new IllegalStateException("Connection refused");
+		}).when(slow).getRequiredNativeClient();
+		LockStore store = store(slow);
+		startStore(store);
+		initializing.join();
+		store.stop();
+		assertThat(this.threads.names()).doesNotContain("dlock-connect");
 	}
 
 	@Test
