@@ -1,5 +1,6 @@
 package io.dlock.internal.store.redis;
 
+import java.time.Duration;
 import java.util.function.Supplier;
 
 import io.dlock.internal.store.StoreListener;
@@ -63,8 +64,8 @@ final class FailoverCoordinator {
 		this.monitor.start();
 	}
 
-	void stop() throws InterruptedException {
-		this.monitor.stop();
+	void stop(Duration timeout) throws InterruptedException {
+		this.monitor.stop(timeout);
 	}
 
 	/** Abandons the current connections if the sentinels have replaced their server. */

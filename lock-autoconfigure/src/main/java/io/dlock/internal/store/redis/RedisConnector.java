@@ -115,7 +115,7 @@ final class RedisConnector {
 		abandon("the store was stopped");
 		try {
 			if (this.failover != null) {
-				this.failover.stop();
+				this.failover.stop(STOP_TIMEOUT);
 			}
 			this.thread.join(STOP_TIMEOUT.toMillis());
 		}

@@ -32,8 +32,6 @@ import org.springframework.data.redis.connection.lettuce.RedisCredentialsProvide
  */
 final class SentinelMonitor {
 
-	private static final Duration STOP_TIMEOUT = Duration.ofMillis(200);
-
 	private final LettuceConnectionFactory factory;
 
 	private final RedisCredentialsProvider masterCredentials;
@@ -194,7 +192,8 @@ final class SentinelMonitor {
 		}
 	}
 
-	void stop() throws InterruptedException {
+	/** Stops polling, and waits until the connections to the sentinels are closed. */
+	void stop(Duration timeout) throws InterruptedException {
 		this.lock.lock();
 		try {
 			this.stopped = true;
@@ -204,8 +203,9 @@ final class SentinelMonitor {
 			this.lock.unlock();
 		}
 		this.pollers.forEach(SentinelPoller::stop);
+		long deadline = System.nanoTime() + timeout.toNanos();
 		for (SentinelPoller poller : this.pollers) {
-			poller.awaitStop(STOP_TIMEOUT);
+			poller.awaitStop(Duration.ofNanos(deadline - System.nanoTime()));
 		}
 	}
 

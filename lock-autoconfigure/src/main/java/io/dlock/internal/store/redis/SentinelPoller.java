@@ -56,6 +56,9 @@ final class SentinelPoller {
 
 	private volatile boolean stopped;
 
+	/** Completes when the connection that was given up last has been closed. */
+	private volatile Future<Void> closed = CompletableFuture.completedFuture(null);
+
 	SentinelPoller(Supplier<RedisClient> client, RedisURI sentinel, String masterName,
 			Consumer<MasterConfiguration> onReport, Consumer<Throwable> onFailure) {
 		this.client = client;
@@ -74,8 +77,19 @@ final class SentinelPoller {
 		this.thread.interrupt();
 	}
 
+	/**
+	 * Waits until the thread has ended and its connection is closed. Lettuce logs a
+	 * warning if it is shut down while a connection is still closing.
+	 */
 	void awaitStop(Duration timeout) throws InterruptedException {
-		this.thread.join(timeout.toMillis());
+		long deadline = System.nanoTime() + timeout.toNanos();
+		TimeUnit.NANOSECONDS.timedJoin(this.thread, timeout.toNanos());
+		try {
+			this.closed.get(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
+		}
+		catch (ExecutionException | TimeoutException ex) {
+			// The connection never opened, or is left to the shutdown of the client.
+		}
 	}
 
 	private void run() {
@@ -108,7 +122,7 @@ final class SentinelPoller {
 				return new RedisConnectionException("the store was stopped");
 			}
 			finally {
-				CompletableFuture<Void> unused = connection.thenCompose(StatefulRedisConnection::closeAsync);
+				this.closed = connection.thenCompose(StatefulRedisConnection::closeAsync);
 			}
 		}
 		catch (ExecutionException ex) {

@@ -1,0 +1,75 @@
+package io.dlock.internal.store.redis;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+
+import io.dlock.testing.RedisServer;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.resource.ClientResources;
+import io.lettuce.core.resource.NettyCustomizer;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelOutboundHandlerAdapter;
+import io.netty.channel.ChannelPromise;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+/**
+ * Tests for {@link SentinelPoller}.
+ */
+@ExtendWith(OutputCaptureExtension.class)
+class SentinelPollerTests {
+
+	private final ClientResources resources = ClientResources.builder().nettyCustomizer(new SlowClose()).build();
+
+	@AfterEach
+	void shutDownResources() {
+		Future<?> unused = this.resources.shutdown();
+	}
+
+	@Test
+	void awaitStopWaitsUntilConnectionIsClosed(CapturedOutput output) throws InterruptedException {
+		try (RedisServer sentinel = RedisServer.startSentinel("sentinel monitor mymaster 127.0.0.1 1 1");
+				RedisClient client = RedisClient.create(this.resources)) {
+			CompletableFuture<MasterConfiguration> report = new CompletableFuture<>();
+			SentinelPoller poller = new SentinelPoller(() -> client, RedisURI.create(sentinel.host(), sentinel.port()),
+					"mymaster", report::complete, (failure) -> {
+					});
+			poller.start();
+			await().until(report::isDone);
+			poller.stop();
+			poller.awaitStop(Duration.ofSeconds(10));
+		}
+		assertThat(output).doesNotContain("Connection is already closed");
+	}
+
+	/** Delays the closing of each channel, as a busy event loop would. */
+	private static final class SlowClose implements NettyCustomizer {
+
+		@Override
+		public void afterChannelInitialized(Channel channel) {
+			channel.pipeline().addLast(new ChannelOutboundHandlerAdapter() {
+
+				@Override
+				public void close(ChannelHandlerContext context, ChannelPromise promise) {
+					Future<?> unused = context.executor().schedule(() -> {
+						Future<?> unusedClose = context.close(promise);
+					}, 300, TimeUnit.MILLISECONDS);
+				}
+
+			});
+		}
+
+	}
+
+}
