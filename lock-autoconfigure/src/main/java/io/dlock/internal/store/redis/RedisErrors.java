@@ -70,6 +70,9 @@ final class RedisErrors {
 	private static final Pattern OMITTED_DETAILS = Pattern
 		.compile(SCRIPT_PREFIX + "|" + ARGUMENTS + "|" + SCRIPT_SUFFIX, Pattern.DOTALL);
 
+	/** Lettuce's error if the server closes a connection before the handshake starts. */
+	private static final String CLOSED_BEFORE_HANDSHAKE = "RedisHandshakeHandler not registered";
+
 	private RedisErrors() {
 	}
 
@@ -157,6 +160,7 @@ final class RedisErrors {
 	static String describe(Throwable failure) {
 		return causes(failure).map((cause) -> Objects.requireNonNullElseGet(cause.getMessage(), cause::toString))
 			.map((message) -> message.replaceAll("\\s+", " "))
+			.map((message) -> message.replace(CLOSED_BEFORE_HANDSHAKE, "Connection closed prematurely"))
 			.reduce((joined, next) -> joined.contains(next) ? joined : joined + ": " + next)
 			.orElseThrow();
 	}

@@ -54,6 +54,14 @@ class RedisErrorsTests {
 					+ "check dlock.host and dlock.port. If the server uses TLS, set dlock.ssl.enabled to true");
 	}
 
+	@Test
+	void translateReconnectFailureExplainsMissingHandshakeHandler() {
+		Throwable failure = new RedisConnectionException("Unable to connect to a:1",
+				new IllegalStateException("RedisHandshakeHandler not registered"));
+		assertThat(RedisErrors.translateReconnectFailure(failure))
+			.hasMessage("Unable to connect to a:1: Connection closed prematurely");
+	}
+
 	@ParameterizedTest
 	@ValueSource(strings = { "Connection closed prematurely", "Connection reset", "handshake timed out",
 			"Connection initialization timed out after 2 second(s)", "it does not monitor a master named 'locks'" })
