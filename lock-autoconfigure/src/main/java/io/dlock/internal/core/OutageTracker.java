@@ -36,6 +36,12 @@ final class OutageTracker {
 	/** Shorter outages are not logged. */
 	private static final long LOG_THRESHOLD_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+	/**
+	 * The minimum time between two warnings about one outage, whose reason typically
+	 * changes several times while a server restarts.
+	 */
+	private static final long LOG_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(30);
+
 	private static final long MAX_INITIAL_CONNECT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
 	private static final int MAX_LOGGED_REASONS = 10;
@@ -155,13 +161,26 @@ final class OutageTracker {
 			if (unwrap(failure) instanceof CommandNotSentException notSent && notSent.isDenied()) {
 				outage.denied = true;
 			}
-			if (durationNanos >= LOG_THRESHOLD_NANOS && outage.markReasonLogged()) {
-				this.session.log(() -> logger.warn(
-						"{} is unavailable ({}). Retrying; a lock that cannot be renewed within its TTL is lost",
-						server, outage.reason()));
-			}
+			warnIfDue(server, outage);
 			this.session.timer.schedule(RegistrySession.RETRY_DELAY_NANOS, () -> probe(server, outage, probeId, now));
 		});
+	}
+
+	/**
+	 * Logs the reason for an outage unless it has been logged before. Until the first
+	 * connection, a new reason is logged immediately, because the previous one may be a
+	 * mere timeout that hides a configuration error, such as a wrong password.
+	 */
+	private void warnIfDue(String server, Outage outage) {
+		String reason = outage.reason();
+		if (outage.durationNanos >= outage.nextWarningNanos && outage.markLogged(reason)) {
+			if (this.connectedOnce) {
+				outage.nextWarningNanos = outage.durationNanos + LOG_INTERVAL_NANOS;
+			}
+			this.session.log(() -> logger.warn(
+					"{} is unavailable ({}). Retrying; a lock that cannot be renewed within its TTL is lost", server,
+					reason));
+		}
 	}
 
 	private void endOutage(String server, Outage outage, GrantId probeId) {
@@ -285,6 +304,9 @@ final class OutageTracker {
 		/** The duration up to the last probe, excluding process pauses. */
 		private volatile long durationNanos;
 
+		/** The duration from which the next warning may be logged. */
+		private volatile long nextWarningNanos = LOG_THRESHOLD_NANOS;
+
 		private volatile Throwable cause;
 
 		/** Whether the server has rejected the credentials. */
@@ -301,13 +323,10 @@ final class OutageTracker {
 			return messageOf(this.cause);
 		}
 
-		/**
-		 * Returns whether the current reason is new and should be logged. The first one
-		 * may be a mere timeout that hides the real problem, such as a wrong password.
-		 */
-		private boolean markReasonLogged() {
+		/** Returns whether the given reason is new and should be logged. */
+		private boolean markLogged(String reason) {
 			return this.loggedReasons.size() < MAX_LOGGED_REASONS
-					&& this.loggedReasons.add(reason().replaceAll("\\d", ""));
+					&& this.loggedReasons.add(reason.replaceAll("\\d", ""));
 		}
 
 	}

@@ -154,13 +154,26 @@ class OutageTests {
 		assertThat(this.log.lines()).isEmpty();
 	}
 
+	@Test
+	void changedReasonIsLoggedOnlyIfOutageContinues() {
+		this.fixture.store.available = false;
+		for (String reason : List.of("connection reset", "connection refused", "certificate expired")) {
+			this.outageTracker.disconnected(new IllegalStateException(reason));
+			this.fixture.time.advance(Duration.ofSeconds(5));
+		}
+		assertThat(this.log.lines()).singleElement().asString().contains("(connection reset)");
+		this.fixture.time.advance(Duration.ofMinutes(5));
+		assertThat(this.log.lines()).hasSize(2).last().asString().contains("(certificate expired)");
+	}
+
 	/** On a slow machine, the first reason may be a timeout that hides the real one. */
 	@Test
-	void eachDistinctReasonIsLoggedOnce() {
+	void eachDistinctReasonIsLoggedOnceBeforeFirstConnection() {
+		OutageTracker starting = new OutageTracker(this.fixture.registry.session("a"));
 		this.fixture.store.available = false;
 		for (String reason : List.of("timed out after 1 s", "timed out after 2 s", "wrong password",
 				"timed out after 3 s")) {
-			this.outageTracker.disconnected(new IllegalStateException(reason));
+			starting.disconnected(new IllegalStateException(reason));
 			this.fixture.time.advance(Duration.ofSeconds(2));
 		}
 		assertThat(this.log.lines()).hasSize(2)
