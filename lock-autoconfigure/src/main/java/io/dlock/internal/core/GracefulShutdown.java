@@ -84,7 +84,7 @@ final class GracefulShutdown {
 		await(this::isWorkFinished);
 		await(this.session.releaseRetrier::isIdle);
 		awaitJobOutcomes();
-		if (!this.session.releaseRetrier.isIdle()) {
+		if (this.session.releaseRetrier.hasPendingLeases()) {
 			logger.warn("{} did not confirm the release of all locks. They will expire after their TTL",
 					this.session.storeDescription());
 		}

@@ -527,7 +527,8 @@ final class LockStateMachine {
 			command = new ReleaseRequest(request.id, Duration.ZERO, null);
 			request.releaseAttempted = new CompletableFuture<>();
 		}
-		defer(this.session.releaseRetrier.prepareRelease(command, request.definition.ttl(), request.releaseAttempted));
+		defer(this.session.releaseRetrier.prepareRelease(command, request.definition.ttl(), lastLease != null,
+				request.releaseAttempted));
 	}
 
 	// Losing

@@ -26,6 +26,9 @@ final class ReleaseRetrier {
 
 	private final AtomicInteger pendingReleases = new AtomicInteger();
 
+	/** The pending releases that end a lease, as opposed to a request or queue entry. */
+	private final AtomicInteger pendingLeases = new AtomicInteger();
+
 	/** The pending releases that carry metadata, such as the outcome of a job. */
 	private final AtomicInteger pendingOutcomes = new AtomicInteger();
 
@@ -36,24 +39,30 @@ final class ReleaseRetrier {
 	/**
 	 * Registers a release, so that a shutdown waits for it even before it is sent.
 	 * @param ttl the TTL of the grant
+	 * @param endsLease whether the application has held the lock under this grant
 	 * @param attempted completed after the first attempt, whatever its outcome
 	 * @return the action that sends the release
 	 */
-	Runnable prepareRelease(ReleaseRequest request, Duration ttl, CompletableFuture<Void> attempted) {
+	Runnable prepareRelease(ReleaseRequest request, Duration ttl, boolean endsLease,
+			CompletableFuture<Void> attempted) {
 		this.pendingReleases.incrementAndGet();
+		if (endsLease) {
+			this.pendingLeases.incrementAndGet();
+		}
 		if (request.metadata() != null) {
 			this.pendingOutcomes.incrementAndGet();
 		}
 		long startedAt = this.session.now();
-		return () -> attempt(request, startedAt, ttl, attempted);
+		return () -> attempt(request, startedAt, ttl, endsLease, attempted);
 	}
 
 	/** Registers a release that has no retention and that no caller waits for. */
 	Runnable prepareRelease(GrantId id, @Nullable Metadata metadata, Duration ttl) {
-		return prepareRelease(new ReleaseRequest(id, Duration.ZERO, metadata), ttl, new CompletableFuture<>());
+		return prepareRelease(new ReleaseRequest(id, Duration.ZERO, metadata), ttl, false, new CompletableFuture<>());
 	}
 
-	private void attempt(ReleaseRequest request, long startedAt, Duration ttl, CompletableFuture<Void> attempted) {
+	private void attempt(ReleaseRequest request, long startedAt, Duration ttl, boolean endsLease,
+			CompletableFuture<Void> attempted) {
 		Duration retention = remaining(request.retention(), this.session.now() - startedAt);
 		ReleaseRequest command = new ReleaseRequest(request.id(), retention, request.metadata());
 		CompletionStage<?> unused = this.session.send((store) -> store.release(command))
@@ -62,11 +71,14 @@ final class ReleaseRetrier {
 				long elapsedNanos = this.session.now() - startedAt;
 				if (cause != null && shouldRetry(request, cause, elapsedNanos, ttl)) {
 					this.session.timer.schedule(retryDelayNanos(request, elapsedNanos),
-							() -> attempt(request, startedAt, ttl, attempted));
+							() -> attempt(request, startedAt, ttl, endsLease, attempted));
 				}
 				else {
 					if (request.metadata() != null) {
 						this.pendingOutcomes.decrementAndGet();
+					}
+					if (endsLease) {
+						this.pendingLeases.decrementAndGet();
 					}
 					this.pendingReleases.decrementAndGet();
 				}
@@ -102,6 +114,11 @@ final class ReleaseRetrier {
 	/** Returns whether every release has been confirmed or abandoned. */
 	boolean isIdle() {
 		return this.pendingReleases.get() == 0;
+	}
+
+	/** Returns whether the store has yet to confirm the release of a held lock. */
+	boolean hasPendingLeases() {
+		return this.pendingLeases.get() > 0;
 	}
 
 	/** Returns whether the store has yet to confirm the outcome of a job. */

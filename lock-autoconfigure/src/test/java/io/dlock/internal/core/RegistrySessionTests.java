@@ -185,6 +185,25 @@ class RegistrySessionTests {
 	}
 
 	@Test
+	void stopWhenReleaseOfHeldLockIsUnconfirmedLogsWarning() {
+		this.unblock.complete(null);
+		becomeLeader();
+		this.registry.stop(Duration.ZERO, Duration.ofMillis(300));
+		assertThat(this.log.lines()).anyMatch((line) -> line.contains("did not confirm the release"));
+	}
+
+	@Test
+	void stopWhenOnlyReleaseOfQueueEntryIsUnconfirmedLogsNothing() {
+		this.registry.start();
+		CompletableFuture<Lease> waiter = this.registry.obtain("a").acquireAsync();
+		this.store.next(StubLockStore.Acquire.class).queued(Duration.ofSeconds(10));
+		this.registry.stop(Duration.ZERO, Duration.ofMillis(300));
+		this.store.next(StubLockStore.Release.class);
+		await().until(waiter::isCompletedExceptionally);
+		assertThat(this.log.lines()).noneMatch((line) -> line.contains("did not confirm the release"));
+	}
+
+	@Test
 	void stopWhenListenerBlocksTimesOut() {
 		becomeLeader();
 		CompletableFuture<Void> stopped = CompletableFuture

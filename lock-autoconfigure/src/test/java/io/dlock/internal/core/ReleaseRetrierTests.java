@@ -61,7 +61,8 @@ class ReleaseRetrierTests {
 	@Test
 	void retryDeductsElapsedTimeFromRetention() {
 		this.retrier
-			.prepareRelease(new ReleaseRequest(GRANT, Duration.ofSeconds(1), null), RegistryFixture.TTL, this.attempted)
+			.prepareRelease(new ReleaseRequest(GRANT, Duration.ofSeconds(1), null), RegistryFixture.TTL, true,
+					this.attempted)
 			.run();
 		next().timeOut();
 		this.time.advance(Duration.ofMillis(100));
@@ -85,7 +86,8 @@ class ReleaseRetrierTests {
 	void releaseWithMetadataIsRetriedIndefinitely() {
 		Metadata metadata = new Metadata("job", 1, "success", Duration.ofDays(30));
 		this.retrier
-			.prepareRelease(new ReleaseRequest(GRANT, Duration.ZERO, metadata), RegistryFixture.TTL, this.attempted)
+			.prepareRelease(new ReleaseRequest(GRANT, Duration.ZERO, metadata), RegistryFixture.TTL, true,
+					this.attempted)
 			.run();
 		for (int second = 0; second < 60; second++) {
 			next().timeOut();
@@ -101,7 +103,8 @@ class ReleaseRetrierTests {
 	void releaseWithMetadataIsRetriedWithoutBackoff() {
 		Metadata metadata = new Metadata("job", 1, "success", Duration.ofDays(30));
 		this.retrier
-			.prepareRelease(new ReleaseRequest(GRANT, Duration.ZERO, metadata), RegistryFixture.TTL, this.attempted)
+			.prepareRelease(new ReleaseRequest(GRANT, Duration.ZERO, metadata), RegistryFixture.TTL, true,
+					this.attempted)
 			.run();
 		for (int attempt = 0; attempt < 200; attempt++) {
 			next().failNotSent();
@@ -127,7 +130,8 @@ class ReleaseRetrierTests {
 	}
 
 	private void release() {
-		this.retrier.prepareRelease(new ReleaseRequest(GRANT, Duration.ZERO, null), RegistryFixture.TTL, this.attempted)
+		this.retrier
+			.prepareRelease(new ReleaseRequest(GRANT, Duration.ZERO, null), RegistryFixture.TTL, true, this.attempted)
 			.run();
 	}
 
