@@ -217,6 +217,8 @@ class ConnectionTests extends RedisTestSupport {
 	@Test
 	@Tag("slow")
 	void idleConnectionClosedByRedisIsReplacedWithoutWarning(CapturedOutput output) throws Exception {
+		// The output includes what the clients of other tests logged between those tests.
+		int start = output.getOut().length();
 		// Avoids the warning about missing persistence.
 		this.server.cli("CONFIG", "SET", "save", "60 1");
 		DefaultLockRegistry locks = new DefaultLockRegistry(store(),
@@ -230,7 +232,7 @@ class ConnectionTests extends RedisTestSupport {
 		this.server.cli("CONFIG", "SET", "timeout", "0");
 		locks.obtain(KEY).acquire().close();
 		locks.stop(Duration.ZERO, Duration.ofSeconds(1));
-		assertThat(output.getOut()).doesNotContain("WARN");
+		assertThat(output.getOut().substring(start)).doesNotContain("WARN");
 	}
 
 	/** Returns the addresses of all clients except the one that lists them. */
