@@ -47,7 +47,7 @@ class UnsupportedSpringVersionTests {
 		ClassLoader before = thread.getContextClassLoader();
 		thread.setContextClassLoader(loader);
 		try {
-			assertThat(((Callable<?>) application).call()).isEqualTo(List.of("unknownSpringTests.Jobs.job"));
+			assertThat(((Callable<?>) application).call()).isEqualTo(List.of("unsupportedSpringVersionTests.Jobs.job"));
 		}
 		finally {
 			thread.setContextClassLoader(before);
