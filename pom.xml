@@ -80,6 +80,9 @@
 
 		<!-- Warnings fail the build. These options adjust Error Prone's default checks. -->
 		<error-prone.checks>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:RemoveUnusedImports:WARN -Xep:WildcardImport:WARN -Xep:DoNotCallSuggester:OFF</error-prone.checks>
+
+		<!-- Error Prone more than doubles the time to compile the tests, so it checks them only in the "faults" profile. -->
+		<error-prone.test-checks>-XepDisableAllChecks</error-prone.test-checks>
 	</properties>
 
 	<dependencyManagement>
@@ -188,7 +191,7 @@
 											<arg>${javac.lint}</arg>
 											<arg>-XDcompilePolicy=simple</arg>
 											<arg>--should-stop=ifError=FLOW</arg>
-											<arg>-Xplugin:ErrorProne ${error-prone.checks} -Xep:NullAway:OFF -Xep:DirectInvocationOnMock:OFF -Xep:LockNotBeforeTry:OFF</arg>
+											<arg>-Xplugin:ErrorProne ${error-prone.test-checks} -Xep:NullAway:OFF -Xep:DirectInvocationOnMock:OFF -Xep:LockNotBeforeTry:OFF</arg>
 										</compilerArgs>
 									</configuration>
 								</execution>
@@ -230,6 +233,7 @@
 			<properties>
 				<excluded.tags></excluded.tags>
 				<soak>PT1M</soak>
+				<error-prone.test-checks>${error-prone.checks}</error-prone.test-checks>
 			</properties>
 		</profile>
 		<!-- Builds all release artifacts. See docs/internals/releasing.md. -->

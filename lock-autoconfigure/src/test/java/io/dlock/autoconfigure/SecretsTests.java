@@ -18,6 +18,7 @@ import io.dlock.testing.TestApplications;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -79,6 +80,7 @@ class SecretsTests {
 
 	/** Redis echoes the arguments of an unknown command. */
 	@Test
+	@Tag("slow")
 	void passwordEchoedByRedisIsNotExposed(CapturedOutput output) {
 		RedisServer redis = redis("--rename-command", "AUTH", "", "--rename-command", "HELLO", "");
 		// The client sometimes reports that the connection was closed instead.

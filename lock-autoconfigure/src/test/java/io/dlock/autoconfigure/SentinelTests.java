@@ -12,6 +12,7 @@ import io.dlock.testing.SentinelSet;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -27,6 +28,7 @@ class SentinelTests {
 	final TestApplications applications = new TestApplications();
 
 	@Test
+	@Tag("slow")
 	void connectsOnceSentinelsAreAvailable() {
 		SentinelSet servers = this.applications.sentinels();
 		servers.sentinels().forEach(RedisServer::kill);

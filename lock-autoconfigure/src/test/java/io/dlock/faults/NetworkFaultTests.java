@@ -47,6 +47,7 @@ class NetworkFaultTests {
 	private final TestApplication direct = this.applications.start("direct", this.redis).awaitConnected();
 
 	@Test
+	@Tag("slow")
 	void partitionedHolderLosesLeaseBeforeKeyExpires() throws Exception {
 		Lease lease = this.proxied.lock("orders").acquire();
 		CompletableFuture<Lease> waiting = this.direct.request("orders");

@@ -17,6 +17,7 @@ import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplicationProcess;
 import io.dlock.testing.TestApplications;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -31,6 +32,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 /**
  * Tests for processes that are killed, terminated or paused.
  */
+@Tag("slow")
 class StoppedProcessTests {
 
 	private static final Duration TTL = Duration.ofSeconds(1);

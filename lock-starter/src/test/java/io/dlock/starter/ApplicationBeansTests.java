@@ -21,6 +21,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * remove or replace any application beans.
  */
 @Tag("starter")
+@Tag("slow")
 class ApplicationBeansTests {
 
 	private static final String REDIS = "spring-boot-(starter-)?data-redis";

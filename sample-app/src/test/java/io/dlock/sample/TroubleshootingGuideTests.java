@@ -14,6 +14,7 @@ import io.dlock.LossReason;
 import io.dlock.annotation.SingletonJob;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.ScriptOutputType;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.boot.WebApplicationType;
@@ -69,6 +70,7 @@ class TroubleshootingGuideTests {
 	}
 
 	@Test
+	@Tag("slow")
 	void everyCommandReturnsData() throws IOException {
 		List<String> commands = COMMAND.matcher(Documentation.page("docs/operations/troubleshooting.md"))
 			.results()

@@ -206,6 +206,7 @@ class DlockEndpointWebTests {
 		}
 
 		@Test
+		@Tag("slow")
 		void operationsWhenStoreIsUnavailableReportOutage() throws Exception {
 			this.testLocks.setAvailable(false);
 			assertError(send("GET", "/locks"), 503, "simulated an outage");

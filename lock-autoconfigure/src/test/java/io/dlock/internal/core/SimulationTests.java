@@ -56,6 +56,7 @@ class SimulationTests {
 	}
 
 	@Test
+	@Tag("slow")
 	void dataLossAffectsOnlyMutualExclusion() {
 		assertNoViolations(new Simulation.Conditions(5, true, true));
 	}

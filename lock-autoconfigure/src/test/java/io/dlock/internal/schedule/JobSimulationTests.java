@@ -5,6 +5,7 @@ import java.util.stream.LongStream;
 import io.dlock.annotation.MisfirePolicy;
 import io.dlock.internal.aop.JobPolicy;
 import io.dlock.internal.schedule.JobSimulation.Bug;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -35,6 +36,7 @@ class JobSimulationTests {
 
 	@ParameterizedTest
 	@EnumSource(mode = Mode.EXCLUDE, names = "NONE")
+	@Tag("slow")
 	void simulationDetectsInjectedBug(Bug bug) {
 		assertThat(LongStream.range(0, 100)
 			.mapToObj((seed) -> new JobSimulation(bug, false, JobPolicy.NONE, 20, seed).run()))

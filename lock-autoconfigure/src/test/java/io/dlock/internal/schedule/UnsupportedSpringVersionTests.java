@@ -15,6 +15,7 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.context.CurrentJob;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -36,6 +37,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * dlock reads.
  */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("slow")
 class UnsupportedSpringVersionTests {
 
 	@Test

@@ -18,6 +18,7 @@ import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.memory.InMemoryLocks;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.core.NestedRuntimeException;
@@ -38,6 +39,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * transaction may commit only if it has held its locks throughout, and a rejected
  * transaction must not have committed.
  */
+@Tag("slow")
 class RandomTransactionTests {
 
 	private static final int RUNS = 2000;

@@ -371,6 +371,7 @@ class JdbcLockStoreTests {
 
 	@Nested
 	@EnabledIf(value = "io.dlock.testing.DatabaseServer#hasMariaDb", disabledReason = "MariaDB is not installed")
+	@Tag("slow")
 	class InMariaDb extends InDatabase {
 
 		private static final DatabaseServer SERVER = DatabaseServer.start("mariadb");

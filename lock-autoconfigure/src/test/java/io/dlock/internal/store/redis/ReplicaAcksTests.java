@@ -62,6 +62,7 @@ class ReplicaAcksTests {
 	}
 
 	@Test
+	@Tag("slow")
 	void acquireWithoutReplicaFailsAndReleasesGrant() {
 		this.replica.pause();
 		assertThatExceptionOfType(LockStoreUnavailableException.class)
