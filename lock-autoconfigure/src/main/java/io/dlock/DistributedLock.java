@@ -7,7 +7,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,23 +19,31 @@ import org.jspecify.annotations.Nullable;
  * Receipt receipt = locks.obtain("order:42").call(() -&gt; payments.pay(order));
  * </pre>
  * <p>
+ * A callback has the same contract as a {@link io.dlock.annotation.WithLock @WithLock}
+ * method: it can use {@link io.dlock.context.CurrentLock}, and its thread is interrupted
+ * if the lock is lost. However, the lock is released as soon as the callback returns,
+ * even if its result is a future.
+ * <p>
  * With these methods and those of {@link Lock}, the current <em>thread</em> owns the
  * lock, and the lock is reentrant. The {@code acquire} methods instead return a
  * {@link Lease} that is not bound to a thread and can be released from any thread. A
  * thread that only has such a lease waits like any other if it requests the lock again,
  * unless it does so within {@link Lease#call} or within the same transaction.
  * <p>
- * The lock is fair: waiting instances, and the waiting threads of each instance, are
- * served in order of arrival, and an attempt that does not wait never overtakes them.
+ * The lock is fair in that no waiter starves: waiting instances take turns, and the
+ * threads of each instance are served in order of arrival. A thread that waits behind
+ * others of its instance can therefore be overtaken by an instance that arrived later. An
+ * attempt that does not wait never overtakes a waiter.
  *
  * <h2>Renewal and loss</h2>
  * <p>
  * A held lock is renewed in the background. If it cannot be renewed in time, because of a
  * store outage or a process pause, the lease is <em>lost</em>: {@link Lease#isValid()}
  * returns {@code false} before another instance can acquire the lock, and a
- * {@link io.dlock.event.LockLostEvent} is published. The owning thread is not
- * interrupted, but it receives a {@link LockLostException} when it reacquires or releases
- * the lock.
+ * {@link io.dlock.event.LockLostEvent} is published. The owning thread receives a
+ * {@link LockLostException} when it reacquires or releases the lock. It is interrupted
+ * only while it runs a callback of this lock, and that interrupt is cleared when the
+ * callback returns.
  * <p>
  * No distributed lock can stop a paused process from resuming its work after its lease
  * has expired. Where a stale write would cause harm, have the resource check the
@@ -245,7 +252,7 @@ public interface DistributedLock extends Lock {
 	<T extends @Nullable Object, E extends Exception> T call(LockedCallable<T, E> work) throws E;
 
 	/**
-	 * Variant of {@link #call} for a callback without a result.
+	 * Variant of {@link #call(LockedCallable)} for a callback without a result.
 	 * @param <E> the exception type of the callback
 	 * @param work the callback
 	 * @throws E if the callback fails
@@ -262,19 +269,55 @@ public interface DistributedLock extends Lock {
 	}
 
 	/**
+	 * Variant of {@link #call(LockedCallable)} that waits up to the given time.
+	 * @param <T> the result type
+	 * @param <E> the exception type of the callback
+	 * @param timeout the maximum time to wait; zero or less to not wait
+	 * @param work the callback
+	 * @return the result of the callback
+	 * @throws E if the callback fails
+	 * @throws LockTimeoutException if the timeout elapsed, in which case the callback has
+	 * not run
+	 * @throws LockLostException if the lock was lost before the callback returned
+	 * @throws LockInterruptedException if the thread is interrupted before or while
+	 * waiting
+	 * @throws LockStoreUnavailableException if the store is unavailable
+	 * @throws LockRegistryClosedException if the registry is not running
+	 */
+	<T extends @Nullable Object, E extends Exception> T call(Duration timeout, LockedCallable<T, E> work) throws E;
+
+	/**
+	 * Variant of {@link #call(Duration, LockedCallable)} for a callback without a result.
+	 * @param <E> the exception type of the callback
+	 * @param timeout the maximum time to wait; zero or less to not wait
+	 * @param work the callback
+	 * @throws E if the callback fails
+	 * @throws LockTimeoutException if the timeout elapsed, in which case the callback has
+	 * not run
+	 * @throws LockLostException if the lock was lost before the callback returned
+	 * @throws LockInterruptedException if the thread is interrupted before or while
+	 * waiting
+	 * @throws LockStoreUnavailableException if the store is unavailable
+	 * @throws LockRegistryClosedException if the registry is not running
+	 */
+	default <E extends Exception> void run(Duration timeout, LockedRunnable<E> work) throws E {
+		call(timeout, Callbacks.toCallable(work));
+	}
+
+	/**
 	 * Runs a callback under the lock if the lock is free and has no waiters.
 	 * @param <T> the result type
 	 * @param <E> the exception type of the callback
-	 * @param work the callback
+	 * @param work the callback, which must not return {@code null}
 	 * @return the result of the callback, or an empty {@code Optional} if the lock is
-	 * held or the result is {@code null}
+	 * held
 	 * @throws E if the callback fails
+	 * @throws NullPointerException if the callback has run and returned {@code null}
 	 * @throws LockLostException if the lock was lost before the callback returned
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	default <T extends @Nullable Object, E extends Exception> Optional<@NonNull T> tryCall(LockedCallable<T, E> work)
-			throws E {
+	default <T, E extends Exception> Optional<T> tryCall(LockedCallable<T, E> work) throws E {
 		return tryCall(Duration.ZERO, work);
 	}
 
@@ -283,18 +326,18 @@ public interface DistributedLock extends Lock {
 	 * @param <T> the result type
 	 * @param <E> the exception type of the callback
 	 * @param timeout the maximum time to wait; zero or less to not wait
-	 * @param work the callback
+	 * @param work the callback, which must not return {@code null}
 	 * @return the result of the callback, or an empty {@code Optional} if the timeout
-	 * elapsed or the result is {@code null}
+	 * elapsed
 	 * @throws E if the callback fails
+	 * @throws NullPointerException if the callback has run and returned {@code null}
 	 * @throws LockLostException if the lock was lost before the callback returned
 	 * @throws LockInterruptedException if the thread is interrupted before or while
 	 * waiting
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	<T extends @Nullable Object, E extends Exception> Optional<@NonNull T> tryCall(Duration timeout,
-			LockedCallable<T, E> work) throws E;
+	<T, E extends Exception> Optional<T> tryCall(Duration timeout, LockedCallable<T, E> work) throws E;
 
 	/**
 	 * Variant of {@link #tryCall(LockedCallable)} for a callback without a result.

@@ -8,12 +8,26 @@ package io.dlock;
  */
 public class LockTimeoutException extends LockException {
 
+	/** The key of the lock. */
+	private final String key;
+
 	/**
-	 * Creates an exception with the given message.
+	 * Creates an exception for the given lock.
+	 * @param key the key of the lock
 	 * @param message the detail message
 	 */
-	public LockTimeoutException(String message) {
+	public LockTimeoutException(String key, String message) {
 		super(message);
+		this.key = key;
+	}
+
+	/**
+	 * Returns the key of the lock that was not acquired. If several locks were requested,
+	 * this is the one that the caller was waiting for when the time elapsed.
+	 * @return the key
+	 */
+	public String getKey() {
+		return this.key;
 	}
 
 }

@@ -4,8 +4,8 @@ import java.time.Instant;
 
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
-import io.dlock.internal.aop.CallContext;
-import io.dlock.internal.aop.CallContext.JobAttempt;
+import io.dlock.internal.core.CallContext;
+import io.dlock.internal.core.CallContext.JobAttempt;
 
 /**
  * Provides access to the {@link SingletonJob @SingletonJob} execution that is running on

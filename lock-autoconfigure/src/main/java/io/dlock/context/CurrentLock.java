@@ -8,22 +8,23 @@ import io.dlock.LockLostException;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
-import io.dlock.internal.aop.CallContext;
+import io.dlock.internal.core.CallContext;
 
 /**
  * Provides access to the locks of the {@link WithLock @WithLock},
  * {@link SingletonJob @SingletonJob} and {@link SingletonWorker @SingletonWorker} methods
- * that are running on the current thread. <pre>
+ * and the {@link io.dlock.DistributedLock} callbacks that are running on the current
+ * thread. This class refers to all of them as <em>calls</em>. <pre>
  * for (Order order : orders) {
  * 	CurrentLock.assertHeld();
  * 	store.save(order, CurrentLock.lease().fencingToken());
  * }
  * </pre>
  * <p>
- * The locks are visible until the annotated method returns, and only on its thread. For
- * asynchronous work, obtain the {@link Lease} first and pass it on. Do not close it,
- * because dlock releases the lock when the work has completed. Locks that were acquired
- * through a {@link io.dlock.LockRegistry} are not visible here.
+ * The locks are visible until the call returns, and only on its thread. For asynchronous
+ * work, obtain the {@link Lease} first and pass it on. Do not close it, because dlock
+ * releases the lock. Neither {@code lock()}, {@code acquire()} nor {@link Lease#call}
+ * makes a lock visible here.
  * <p>
  * This class is thread-safe, and its methods perform no I/O.
  *
@@ -36,29 +37,29 @@ public final class CurrentLock {
 	}
 
 	/**
-	 * Returns the lease of the innermost annotated method.
+	 * Returns the lease of the innermost call.
 	 * @return the lease, which may already have been lost
-	 * @throws IllegalStateException if no annotated method is running on the current
-	 * thread, or if the innermost one holds several locks
+	 * @throws IllegalStateException if no call is running on the current thread, or if
+	 * the innermost one holds several locks
 	 * @see #lease(String)
 	 */
 	public static Lease lease() {
 		List<Lease> leases = leases().leases();
 		if (leases.size() > 1) {
 			throw new IllegalStateException(
-					"The current method holds several locks: %s. Select one with CurrentLock.lease(key)"
+					"The current call holds several locks: %s. Select one with CurrentLock.lease(key)"
 						.formatted(keys(leases)));
 		}
 		return leases.get(0);
 	}
 
 	/**
-	 * Returns the lease with the given key, which may belong to the innermost annotated
-	 * method or to any method that encloses it.
+	 * Returns the lease with the given key, which may belong to the innermost call or to
+	 * any call that encloses it.
 	 * @param key the key of the lock, with all placeholders and expressions resolved
 	 * @return the lease, which may already have been lost
-	 * @throws IllegalStateException if no annotated method on the current thread has
-	 * acquired that lock
+	 * @throws IllegalStateException if no call on the current thread has acquired that
+	 * lock
 	 */
 	public static Lease lease(String key) {
 		List<Lease> leases = context().allLeases();
@@ -67,31 +68,30 @@ public final class CurrentLock {
 				return lease;
 			}
 		}
-		throw new IllegalStateException(
-				"No annotated method on this thread holds lock '%s'. Use one of %s".formatted(key, keys(leases)));
+		throw new IllegalStateException("No annotated method or callback on this thread holds lock '%s'. Use one of %s"
+			.formatted(key, keys(leases)));
 	}
 
 	/**
-	 * Returns all leases of the innermost annotated method, for example to run
-	 * asynchronous work under several locks with {@link LeaseGroup#call}.
-	 * @return the leases in the order of their keys, without those of enclosing methods
-	 * @throws IllegalStateException if no annotated method is running on the current
-	 * thread
+	 * Returns all leases of the innermost call, for example to run asynchronous work
+	 * under several locks with {@link LeaseGroup#call}.
+	 * @return the leases in the order of their keys, without those of enclosing calls
+	 * @throws IllegalStateException if no call is running on the current thread
 	 */
 	public static LeaseGroup leases() {
 		return context().leases();
 	}
 
 	/**
-	 * Asserts that every annotated method on the current thread still holds all of its
-	 * locks. Call this before each step of a long-running loop, so that the work stops
-	 * even if it does not respond to interrupts.
-	 * @throws LockLostException if a lock of the innermost method or of an enclosing
-	 * method has been lost
+	 * Asserts that every call on the current thread still holds all of its locks. Call
+	 * this before each step of a long-running loop, so that the work stops even if it
+	 * does not respond to interrupts.
+	 * @throws LockLostException if a lock of the innermost call or of an enclosing call
+	 * has been lost
 	 * @throws IllegalMonitorStateException if the application has closed one of the
 	 * leases
-	 * @throws IllegalStateException if no annotated method is running on the current
-	 * thread, for example because self-invocation has bypassed the proxy
+	 * @throws IllegalStateException if no call is running on the current thread, for
+	 * example because self-invocation has bypassed the proxy
 	 */
 	public static void assertHeld() {
 		context().allLeases().forEach(Lease::assertHeld);
@@ -100,10 +100,10 @@ public final class CurrentLock {
 	private static CallContext context() {
 		CallContext context = CallContext.current();
 		if (context == null) {
-			throw new IllegalStateException("No @WithLock, @SingletonJob or @SingletonWorker method is running on this"
-					+ " thread. Self-invocation bypasses the proxy, so call the method from another bean. To use a lock"
-					+ " on another thread, pass its Lease. In a unit test, use TestLocks.runJob."
-					+ " The annotations have no effect if dlock.enabled is false");
+			throw new IllegalStateException("No annotated method or DistributedLock callback is running on this"
+					+ " thread. Self-invocation bypasses the proxy, so call the method from another bean. After lock(),"
+					+ " use currentLease(). To use a lock on another thread, pass its Lease. In a unit test, use"
+					+ " TestLocks.runJob. The annotations have no effect if dlock.enabled is false");
 		}
 		return context;
 	}

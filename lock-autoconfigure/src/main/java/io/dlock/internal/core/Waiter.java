@@ -278,8 +278,8 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 	private LockTimeoutException deadlockException() {
 		String message = "Possible deadlock: timed out after %d ms waiting for lock '%s' in a transaction while"
 				+ " holding %s. Acquire locks in a consistent order, or set a wait timeout to wait longer";
-		return new LockTimeoutException(message.formatted(TimeUnit.NANOSECONDS.toMillis(this.timeoutNanos),
-				this.definition.key(), this.heldKeys));
+		return new LockTimeoutException(this.definition.key(), message
+			.formatted(TimeUnit.NANOSECONDS.toMillis(this.timeoutNanos), this.definition.key(), this.heldKeys));
 	}
 
 	private void publishFailed(Outcome outcome) {

@@ -5,11 +5,13 @@ import java.time.Instant;
 import java.util.List;
 
 import io.dlock.Lease;
+import io.dlock.LeaseGroup;
 import io.dlock.LockRegistry;
 import io.dlock.LockedRunnable;
 import io.dlock.event.LockEventListener;
-import io.dlock.internal.aop.CallContext;
-import io.dlock.internal.aop.CallContext.JobAttempt;
+import io.dlock.internal.core.CallContext;
+import io.dlock.internal.core.CallContext.JobAttempt;
+import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.LeaseSettings;
 
@@ -87,8 +89,9 @@ public final class InMemoryLocks implements AutoCloseable {
 			.tryAcquire()
 			.orElseThrow(() -> new IllegalStateException("The job did not run because lock 'job' is held"));
 		try (Lease lease = acquired) {
-			CallContext.runAsJob(lease, new JobAttempt(scheduledTime, attempt), () -> {
-				job.run();
+			LeaseGroup leases = new DefaultLeaseGroup(List.of(lease));
+			new CallContext(CallContext.current(), leases, new JobAttempt(scheduledTime, attempt)).run(() -> {
+				lease.run(job);
 				return true;
 			});
 		}
