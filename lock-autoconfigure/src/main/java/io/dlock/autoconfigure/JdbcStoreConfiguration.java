@@ -57,13 +57,6 @@ class JdbcStoreConfiguration {
 
 	@Bean
 	JdbcLockStore dlockLockStore(LockDatabase database) {
-		// Class loading makes a JVM hold its first lock 50 ms longer, which adds up when
-		// 30 newly deployed instances queue for it. An in-memory lock loads those
-		// classes in advance.
-		try (InMemoryLocks warmUp = new InMemoryLocks()) {
-			warmUp.registry().obtain("warm-up").run(() -> {
-			});
-		}
 		return database.store();
 	}
 
