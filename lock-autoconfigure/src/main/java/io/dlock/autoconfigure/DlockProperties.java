@@ -304,13 +304,12 @@ public record DlockProperties(@Nullable Store store, @Nullable String host, @Nul
 	 * @param tablePrefix Prefix for the table names, optionally qualified with a schema.
 	 * @param initializeSchema Database schema initialization mode. Also applies to the
 	 * table in dlock.fence.table.
-	 * @param connectionLifetime Age at which the connection is replaced to follow changes
-	 * of the server or user. The current connection is kept until a new one works. Use
-	 * the same value on all instances.
+	 * @param connectionLifetime Maximum age of the connection, at which it is replaced as
+	 * in a pool. The current connection is kept until a new one works.
 	 */
 	public record Jdbc(@Nullable String dataSource, @DefaultValue("dlock_") String tablePrefix,
 			@DefaultValue("always") InitializeSchema initializeSchema,
-			@DefaultValue("10s") Duration connectionLifetime) {
+			@DefaultValue("10m") Duration connectionLifetime) {
 
 		public Jdbc {
 			dataSource = textOrNull(dataSource);

@@ -13,11 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens a replacement for a connection that still works. Such a connection cannot detect
- * that a DNS name, proxy or credentials provider would now resolve differently, so the
- * only reliable check is to connect again. A replacement is opened when the connection
- * reaches its lifetime, when the settings of the data source change, and when the
- * database denies access.
+ * Opens a replacement for a connection that is still open, as a pool would: when the
+ * connection reaches its lifetime, when the settings of the data source change, and when
+ * the database denies access or has become read-only.
  * <p>
  * This happens on a separate thread, so a slow or failing login never delays a renewal.
  * The {@link JdbcSession} keeps its connection until a verified replacement is ready.
@@ -33,8 +31,6 @@ final class ConnectionRefresher {
 
 	private final JdbcStoreSettings settings;
 
-	private final boolean periodic;
-
 	private final Callable<VerifiedConnection> connector;
 
 	private final Runnable onReady;
@@ -43,7 +39,7 @@ final class ConnectionRefresher {
 
 	private final AtomicReference<@Nullable VerifiedConnection> ready = new AtomicReference<>();
 
-	private volatile boolean accessDenied;
+	private volatile boolean requested;
 
 	private volatile boolean closed;
 
@@ -65,8 +61,6 @@ final class ConnectionRefresher {
 	ConnectionRefresher(JdbcStoreSettings settings, VerifiedConnection current, Callable<VerifiedConnection> connector,
 			Runnable onReady) {
 		this.settings = settings;
-		// H2 has no failover, and would run the INIT script of its URL for each login.
-		this.periodic = current.table().dialect != Dialect.H2;
 		this.connector = connector;
 		this.onReady = onReady;
 		this.connectionSettings = current.table().connectionSettings;
@@ -86,9 +80,9 @@ final class ConnectionRefresher {
 		return this.ready.getAndSet(null);
 	}
 
-	/** Reports that the current user may have been dropped or lost its privileges. */
-	void accessDenied() {
-		this.accessDenied = true;
+	/** Requests a replacement before the connection reaches its lifetime. */
+	void request() {
+		this.requested = true;
 	}
 
 	/** Stops refreshing, and waits for at most the timeout until that has happened. */
@@ -128,16 +122,13 @@ final class ConnectionRefresher {
 			return true;
 		}
 		boolean elapsed = System.nanoTime() - this.dueAtNanos >= 0;
-		if (!this.retryDelay.isZero()) {
-			return elapsed;
-		}
-		return this.accessDenied || (this.periodic && elapsed);
+		return elapsed || (this.requested && this.retryDelay.isZero());
 	}
 
 	private void refresh() throws Exception {
 		long startNanos = System.nanoTime();
 		VerifiedConnection replacement = this.connector.call();
-		this.accessDenied = false;
+		this.requested = false;
 		this.dueAtNanos = startNanos + this.settings.connectionLifetime().toNanos();
 		discard(this.ready.getAndSet(replacement));
 		if (this.closed) { // close() may have missed this replacement.
@@ -170,11 +161,6 @@ final class ConnectionRefresher {
 	/** Returns the current settings of the data source, if it reveals them. */
 	static @Nullable Object connectionSettings(JdbcStoreSettings settings) {
 		return (settings.dataSource() instanceof ReconfigurableDataSource source) ? source.connectionSettings() : null;
-	}
-
-	/** Returns how long instances need to follow a change if their logins succeed. */
-	static Duration maxLag(JdbcStoreSettings settings) {
-		return settings.connectionLifetime().plus(POLL_INTERVAL.multipliedBy(2));
 	}
 
 }

@@ -4,7 +4,6 @@ import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
-import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -17,7 +16,6 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 
 import io.dlock.internal.store.CorruptLockDataException;
-import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockSnapshot;
 import io.dlock.internal.store.LockState;
 import io.dlock.internal.store.LockStore.LockStatus;
@@ -59,8 +57,6 @@ final class LockTable implements AutoCloseable {
 
 	private static final int VALIDATION_TIMEOUT_SECONDS = 2;
 
-	private static final int MAX_EXTEND_ATTEMPTS = 5;
-
 	private final Connection connection;
 
 	private final String name;
@@ -79,6 +75,8 @@ final class LockTable implements AutoCloseable {
 	private Instant now = Instant.EPOCH;
 
 	private long lastUsedNanos = System.nanoTime();
+
+	private boolean denied;
 
 	/**
 	 * Creates a lock table that takes ownership of the connection.
@@ -183,33 +181,6 @@ final class LockTable implements AutoCloseable {
 		return update(changes, setting);
 	}
 
-	/**
-	 * Keeps grants from expiring for at least the given duration. A row that has another
-	 * holder by now is left unchanged.
-	 */
-	void extend(List<GrantId> grants, Duration duration) throws SQLException {
-		readClock();
-		Instant until = this.now.plus(duration);
-		List<Object> values = new ArrayList<>(List.of(until, until, until));
-		grants.forEach((grant) -> values.add(JdbcFence.rowId(grant.key())));
-		grants.forEach((grant) -> values.add(grant.toString()));
-		String sql = ("UPDATE %1$s SET version = version + 1, expires_at = ?, retain_until = GREATEST(retain_until, ?)"
-				+ " WHERE expires_at < ? AND id IN %2$s AND holder IN %2$s")
-			.formatted(this.name, placeholders(grants.size()));
-		for (int attempt = 1;; attempt++) {
-			try {
-				update(STATEMENT_TIMEOUT, sql, values);
-				return;
-			}
-			catch (SQLException ex) {
-				// MariaDB does not wait for a row that a waiter is updating.
-				if (!SqlErrors.isConflict(ex) || attempt == MAX_EXTEND_ATTEMPTS) {
-					throw ex;
-				}
-			}
-		}
-	}
-
 	private int insert(List<Change> changes) throws SQLException {
 		String sql = "INSERT INTO %s (%s, version, id, name) VALUES %s".formatted(this.name, LockColumn.NAMES,
 				String.join(", ", Collections.nCopies(changes.size(), placeholders(LockColumn.ALL.size() + 3))));
@@ -292,7 +263,23 @@ final class LockTable implements AutoCloseable {
 	 */
 	Statement execute(String setting, String sql, Collection<?> values) throws SQLException {
 		this.lastUsedNanos = System.nanoTime();
-		return this.dialect.execute(this.connection, TIMEOUT_SECONDS, setting, sql + this.statementComment, values);
+		try {
+			return this.dialect.execute(this.connection, TIMEOUT_SECONDS, setting, sql + this.statementComment, values);
+		}
+		catch (SQLException ex) {
+			this.denied |= SqlErrors.isAccessDenied(ex) || SqlErrors.isReadOnly(ex);
+			throw ex;
+		}
+	}
+
+	/**
+	 * Returns whether a statement has failed since the last call because the user lacks
+	 * access or the server is read-only. A new connection may not have that problem.
+	 */
+	boolean pollDenied() {
+		boolean result = this.denied;
+		this.denied = false;
+		return result;
 	}
 
 	/** Replaces NUL, which PostgreSQL rejects and an exception message can contain. */
@@ -306,6 +293,7 @@ final class LockTable implements AutoCloseable {
 	 * @return whether no such rows remain
 	 */
 	boolean deleteExpired(String fence) throws SQLException {
+		readClock();
 		Instant cutoff = this.now;
 		List<String> found = List.copyOf(find("retain_until < ? LIMIT " + DELETE_BATCH_SIZE, List.of(cutoff)).keySet());
 		if (!found.isEmpty()) {

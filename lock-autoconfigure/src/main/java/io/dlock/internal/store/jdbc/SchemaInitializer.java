@@ -116,7 +116,7 @@ final class SchemaInitializer {
 	 * Checks the columns, the privileges and that the server is writable, without writing
 	 * anything. A replica rejects {@code FOR UPDATE}.
 	 */
-	Tables verify() throws SQLException {
+	private Tables verify() throws SQLException {
 		execute("EXPLAIN INSERT INTO %1$s (%2$s) SELECT %2$s FROM %1$s WHERE 1 = 0".formatted(this.settings.table(),
 				"id, name, version, " + LockColumn.NAMES));
 		String sql = "SELECT * FROM %s, %s WHERE 1 = 0 FOR UPDATE SKIP LOCKED".formatted(this.settings.table(),

@@ -8,14 +8,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 
 import javax.sql.DataSource;
 
 import io.dlock.Lease;
-import io.dlock.LockStoreUnavailableException;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.LeaseSettings;
 import io.dlock.internal.store.StoreListener;
@@ -30,13 +28,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.condition.EnabledIf;
+import org.junit.jupiter.api.extension.ExtendWith;
 
-import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.jdbc.datasource.AbstractDataSource;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;
 import static org.mockito.Mockito.mock;
 
@@ -55,7 +54,10 @@ class ConnectionReplacementTests {
 
 	private static final Duration LONG_LIFETIME = Duration.ofHours(1);
 
+	private static final String OTHER_SERVER_WARNING = "leads to another server";
+
 	@TestInstance(Lifecycle.PER_CLASS)
+	@ExtendWith(OutputCaptureExtension.class)
 	abstract static class InDatabase {
 
 		private final String kind;
@@ -107,8 +109,7 @@ class ConnectionReplacementTests {
 			DefaultLockRegistry locks = start(route, LONG_LIFETIME);
 			Lease held = locks.obtain("held").acquire();
 			route.user = "shop";
-			this.first.execute("REVOKE SELECT, INSERT, UPDATE, DELETE ON dlock_locks FROM v1",
-					"REVOKE SELECT, INSERT, UPDATE, DELETE ON dlock_fence FROM v1", "DROP USER v1");
+			dropUser("v1");
 			awaitLock(locks);
 			assertRenewed(held, this.first);
 		}
@@ -124,35 +125,58 @@ class ConnectionReplacementTests {
 			assertThat(locks.obtain("new").tryCall(() -> true)).isPresent();
 		}
 
-		/** The waiter follows the address first, and finds the lock missing there. */
 		@Test
-		void lockIsNotGrantedTwiceWhileTheFormerPrimaryIsWritable() throws InterruptedException {
-			Route holderRoute = new Route(this.first, "shop");
-			Route waiterRoute = new Route(this.first, "shop");
-			Lease held = start(holderRoute, SHORT_LIFETIME).obtain("held").acquire();
-			DefaultLockRegistry waiter = start(waiterRoute, Duration.ofSeconds(2));
-			waiterRoute.server = this.second;
-			await().until(() -> waiter.holder("held").isEmpty());
-			assertThatExceptionOfType(LockStoreUnavailableException.class)
-				.isThrownBy(() -> waiter.obtain("held").tryCall(() -> true))
-				.withMessageContaining("another database");
-			holderRoute.server = this.second;
-			awaitLock(waiter);
-			assertThat(waiter.obtain("held").tryCall(() -> true)).isEmpty();
-			assertRenewed(held, this.second);
+		void idleInstanceRecoversFromADroppedUser() {
+			createUser(this.first, "v2");
+			Route route = new Route(this.first, "v2");
+			DefaultLockRegistry locks = start(route, LONG_LIFETIME);
+			route.user = "shop";
+			dropUser("v2");
+			awaitLock(locks);
+			assertThat(route.logins).hasValue(2);
 		}
 
-		/** The holder follows first, and so stops renewing its row on the old server. */
 		@Test
-		void lockIsNotGrantedOnTheFormerPrimaryAfterItsHolderHasLeft() throws InterruptedException {
-			Route holderRoute = new ReconfigurableRoute(this.first, "shop");
-			Lease held = start(holderRoute, LONG_LIFETIME).obtain("held").acquire();
-			DefaultLockRegistry lagging = start(new Route(this.first, "shop"), LONG_LIFETIME);
-			holderRoute.server = this.second;
+		void idleInstanceLeavesAReadOnlyFormerPrimary(CapturedOutput output) {
+			int start = output.getAll().length();
+			Route route = new Route(this.first, "shop");
+			DefaultLockRegistry locks = start(route, LONG_LIFETIME);
+			route.server = this.second;
+			this.first.execute(this.makeReadOnly.split(";"));
+			try {
+				awaitLockIn(this.second, locks);
+				assertThat(output.getAll().substring(start)).contains(OTHER_SERVER_WARNING);
+			}
+			finally {
+				this.first.execute(this.makeWritable.split(";"));
+			}
+		}
+
+		@Test
+		void idleInstanceLeavesACrashedFormerPrimary() {
+			Route route = new Route(this.first, "shop");
+			DefaultLockRegistry locks = start(route, LONG_LIFETIME);
+			route.server = this.second;
+			this.first.crash();
+			try {
+				awaitLockIn(this.second, locks);
+			}
+			finally {
+				this.first.restart();
+			}
+		}
+
+		@Test
+		void writableFormerPrimaryIsLeftAtTheMaximumAgeWithAWarning(CapturedOutput output) throws InterruptedException {
+			int start = output.getAll().length();
+			Route route = new Route(this.first, "shop");
+			Lease held = start(route, SHORT_LIFETIME).obtain("held").acquire();
+			awaitLogins(route, 2);
+			assertThat(output.getAll().substring(start)).doesNotContain(OTHER_SERVER_WARNING);
+			route.server = this.second;
 			await().until(() -> isHeldIn(this.second));
-			await().pollDelay(TTL).until(() -> true);
-			assertThat(held.isValid()).isTrue();
-			assertThat(lagging.obtain("held").tryCall(() -> true)).isEmpty();
+			assertRenewed(held, this.second);
+			assertThat(output.getAll().substring(start)).containsOnlyOnce(OTHER_SERVER_WARNING);
 		}
 
 		@Test
@@ -187,19 +211,6 @@ class ConnectionReplacementTests {
 			}
 		}
 
-		/**
-		 * The idle connection is dead, and its replacement finds a new server process.
-		 */
-		@Test
-		void restartOfTheServerDoesNotPauseAcquisitions() {
-			Route route = new Route(this.first, "shop");
-			DefaultLockRegistry locks = start(route, SHORT_LIFETIME);
-			this.first.crash();
-			this.first.restart();
-			awaitLogins(route, 1);
-			assertThat(locks.obtain("other").tryCall(() -> true)).isPresent();
-		}
-
 		DefaultLockRegistry start(DataSource dataSource, Duration lifetime) {
 			DefaultLockRegistry locks = new DefaultLockRegistry(new JdbcLockStore(settings(dataSource, lifetime)),
 					new LeaseSettings("app" + this.instances.size(), TTL, TIMEOUT), List.of());
@@ -211,6 +222,13 @@ class ConnectionReplacementTests {
 
 		static void awaitLock(DefaultLockRegistry locks) {
 			await().ignoreExceptions().until(() -> locks.obtain("free").tryCall(() -> true).isPresent());
+		}
+
+		static void awaitLockIn(DatabaseServer server, DefaultLockRegistry locks) {
+			await().until(() -> {
+				awaitLock(locks);
+				return server.queryForInt("SELECT COUNT(*) FROM dlock_locks WHERE name = 'free'") == 1;
+			});
 		}
 
 		static void awaitLogins(Route route, int count) {
@@ -228,6 +246,11 @@ class ConnectionReplacementTests {
 			int before = server.queryForInt(version);
 			await().until(() -> server.queryForInt(version) != before);
 			assertThat(lease.isValid()).isTrue();
+		}
+
+		void dropUser(String name) {
+			this.first.execute("REVOKE SELECT, INSERT, UPDATE, DELETE ON dlock_locks FROM " + name,
+					"REVOKE SELECT, INSERT, UPDATE, DELETE ON dlock_fence FROM " + name, "DROP USER " + name);
 		}
 
 		static void createUser(DatabaseServer server, String name) {
@@ -404,67 +427,22 @@ class ConnectionReplacementTests {
 			}
 		}
 
-		/**
-		 * The connection to PgBouncer survives the restart, and its replacement finds a
-		 * new server process. Only the probe row shows that both use the same table.
-		 */
+		/** The dashboard of an otherwise idle instance runs no other statement. */
 		@Test
-		@EnabledIf(value = "io.dlock.testing.DatabaseServer#hasPgBouncer",
-				disabledReason = "PgBouncer is not installed")
-		void restartBehindPgBouncerIsNotMistakenForASecondPrimary() throws SQLException {
-			DataSource pgBouncer = new DriverManagerDataSource(this.second.throughPgBouncer() + "?prepareThreshold=0",
-					"shop", "");
-			try (LockTable before = connect(pgBouncer)) {
-				VerifiedConnection previous = verify(before);
-				this.second.crash();
-				this.second.restart();
-				await().ignoreExceptions()
-					.until(() -> new JdbcTemplate(pgBouncer).queryForObject("SELECT true", Boolean.class));
-				try (LockTable after = connect(pgBouncer)) {
-					VerifiedConnection replacement = verify(after);
-					assertThat(replacement.hasSameTableAs(previous)).isFalse();
-					assertThat(previous.canGrantIndependentlyOf(replacement, settings(pgBouncer, LONG_LIFETIME)))
-						.isFalse();
-					assertThat(
-							this.second.queryForInt("SELECT COUNT(*) FROM dlock_locks WHERE name LIKE 'dlock-probe-%'"))
-						.isOne();
-				}
-			}
-		}
-
-		/**
-		 * Every command unparks the thread that probes, which must not shorten the time
-		 * that a multi-primary cluster has to replicate the row.
-		 */
-		@Test
-		void probeWaitsForReplicationUnderLoad() throws SQLException {
-			Route route = new Route(this.first, "shop");
-			Thread prober = Thread.currentThread();
-			AtomicBoolean done = new AtomicBoolean();
-			try (LockTable before = connect(route); LockTable after = connect(new Route(this.second, "shop"))) {
-				VerifiedConnection previous = verify(before);
-				VerifiedConnection replacement = verify(after);
-				new Thread(() -> {
-					while (!done.get()) {
-						LockSupport.unpark(prober);
-						LockSupport.parkNanos(100_000);
-					}
-				}).start();
-				long start = System.nanoTime();
-				assertThat(previous.canGrantIndependentlyOf(replacement, settings(route, LONG_LIFETIME))).isTrue();
-				assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThanOrEqualTo(Duration.ofMillis(200));
+		void deniedListingCausesAReplacement() {
+			createUser(this.first, "v3");
+			Route route = new Route(this.first, "v3");
+			JdbcLockStore store = new JdbcLockStore(settings(route, LONG_LIFETIME));
+			store.start("app:one", mock(StoreListener.class));
+			try {
+				await().until(() -> store.fence() != null);
+				route.user = "shop";
+				dropUser("v3");
+				await().ignoreExceptions().until(() -> store.listLocks(1).toCompletableFuture().join() != null);
 			}
 			finally {
-				done.set(true);
+				store.stop();
 			}
-		}
-
-		private static LockTable connect(DataSource dataSource) throws SQLException {
-			return new LockTable(dataSource.getConnection(), "dlock_locks", "app:one");
-		}
-
-		private static VerifiedConnection verify(LockTable table) throws SQLException {
-			return VerifiedConnection.verify(settings(mock(DataSource.class), LONG_LIFETIME), table);
 		}
 
 	}
