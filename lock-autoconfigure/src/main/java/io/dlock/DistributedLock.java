@@ -156,6 +156,19 @@ public interface DistributedLock extends Lock {
 	Condition newCondition();
 
 	/**
+	 * Returns whether the current thread owns this lock and has not lost it. A lease from
+	 * an {@code acquire} method counts only within {@link Lease#call}, and a lock that is
+	 * merely held until the commit does not count. This method performs no I/O.
+	 * <p>
+	 * It is safe to guard {@link #unlock()} with this method, although that hides a loss.
+	 * Once the method has returned {@code false} outside a callback, the thread no longer
+	 * owns the lost lock: it can acquire the lock again, and its later transactions are
+	 * not checked against the lost lease.
+	 * @return {@code true} if the current thread owns a valid lease of this lock
+	 */
+	boolean isHeldByCurrentThread();
+
+	/**
 	 * Returns the lease under which the current thread owns this lock, for example to
 	 * read its fencing token. Do not close the lease.
 	 * @return the lease, which may already have been lost

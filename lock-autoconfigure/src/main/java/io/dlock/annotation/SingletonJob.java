@@ -11,7 +11,7 @@ import org.springframework.core.annotation.AliasFor;
 /**
  * Runs a method on only one instance of the application at a time. A call acquires a
  * distributed lock, and it is skipped if the lock is held. <pre>
- * &#64;SingletonJob
+ * &#64;SingletonJob("shop-report")
  * &#64;Scheduled(cron = "0 0 2 * * *", zone = "UTC")
  * void nightlyReport() {
  * 	...
@@ -72,11 +72,28 @@ import org.springframework.core.annotation.AliasFor;
 public @interface SingletonJob {
 
 	/**
-	 * Alias for {@link #key()}.
-	 * @return the key of the lock
+	 * Alias for {@link #name()}.
+	 * @return the name of the job
 	 */
-	@AliasFor("key")
+	@AliasFor("name")
 	String value() default "";
+
+	/**
+	 * The name that identifies the job across instances, and the default {@link #key()}.
+	 * It appears in logs, metrics and the dashboard. It may contain <code>${…}</code>
+	 * placeholders, but a SpEL expression fails startup.
+	 * <p>
+	 * Names are global to the store and key prefix: applications that use the same name
+	 * share one job, so prefer {@code shop-report} to {@code report}. Within an
+	 * application, the name must be unique.
+	 * <p>
+	 * Defaults to a name derived from the application, bean and method names. Set it so
+	 * that the job keeps its identity when the method is renamed. If another bean of the
+	 * same class is primary, such as a test double, the name applies to that bean only.
+	 * @return the name of the job
+	 */
+	@AliasFor("value")
+	String name() default "";
 
 	/**
 	 * The key of the lock. It may contain <code>${…}</code> placeholders and
@@ -87,22 +104,7 @@ public @interface SingletonJob {
 	 * or to lock per argument.
 	 * @return the key of the lock
 	 */
-	@AliasFor("value")
 	String key() default "";
-
-	/**
-	 * The name that identifies the job across instances, and the default {@link #key()}.
-	 * It appears in logs, metrics and the dashboard, and must be unique within the
-	 * application. It may contain <code>${…}</code> placeholders, but no SpEL
-	 * expressions.
-	 * <p>
-	 * Defaults to a name derived from the application, bean and method names. Set it so
-	 * that the job keeps its identity when the method is renamed, or to share the job
-	 * between applications. If another bean of the same class is primary, such as a test
-	 * double, the name applies to that bean only.
-	 * @return the name of the job
-	 */
-	String name() default "";
 
 	/**
 	 * The maximum time for which a direct call waits for the lock before it is skipped.

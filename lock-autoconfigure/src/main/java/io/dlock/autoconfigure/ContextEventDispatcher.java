@@ -1,23 +1,19 @@
 package io.dlock.autoconfigure;
 
 import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Queue;
 
 import io.dlock.event.LockEvent;
-import io.dlock.event.LockEventListener;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.context.ApplicationEventPublisher;
 
 /**
- * Dispatches lock events to the {@link LockEventListener} beans and then to the
- * application context. Events that occur while beans are being created are deferred until
- * {@link #start()}, because {@code @EventListener} methods are not registered yet.
+ * Publishes lock events to the application context. Events that occur while beans are
+ * being created are deferred until {@link #start()}, because {@code @EventListener}
+ * methods are not registered yet.
  */
 final class ContextEventDispatcher {
 
@@ -25,8 +21,6 @@ final class ContextEventDispatcher {
 
 	/** Limits the memory used by a data migration that locks each of its rows. */
 	static final int MAX_DEFERRED_EVENTS = 10_000;
-
-	private final ObjectProvider<LockEventListener> listenerBeans;
 
 	private final ApplicationEventPublisher publisher;
 
@@ -36,28 +30,23 @@ final class ContextEventDispatcher {
 	/** Guarded by this. */
 	private long discarded;
 
-	/** Null until the deferred events have been published. */
-	private volatile @Nullable List<LockEventListener> listeners;
+	/** Whether the deferred events have been published. */
+	private volatile boolean started;
 
-	ContextEventDispatcher(ObjectProvider<LockEventListener> listenerBeans, ApplicationEventPublisher publisher) {
-		this.listenerBeans = listenerBeans;
+	ContextEventDispatcher(ApplicationEventPublisher publisher) {
 		this.publisher = publisher;
 	}
 
 	/** Receives an event from the registry. */
 	void dispatch(LockEvent event) {
-		List<LockEventListener> current = this.listeners;
-		if (current == null) {
-			current = deferUnlessStarted(event);
-		}
-		if (current != null) {
-			publish(event, current);
+		if (this.started || !deferUnlessStarted(event)) {
+			publish(event);
 		}
 	}
 
-	private synchronized @Nullable List<LockEventListener> deferUnlessStarted(LockEvent event) {
-		if (this.listeners != null) {
-			return this.listeners;
+	private synchronized boolean deferUnlessStarted(LockEvent event) {
+		if (this.started) {
+			return false;
 		}
 		if (this.deferred.size() < MAX_DEFERRED_EVENTS) {
 			this.deferred.add(event);
@@ -65,18 +54,16 @@ final class ContextEventDispatcher {
 		else {
 			this.discarded++;
 		}
-		return null;
+		return true;
 	}
 
 	/** Publishes the deferred events in order. Later events are published immediately. */
 	void start() {
-		if (this.listeners != null) {
+		if (this.started) {
 			return;
 		}
-		List<LockEventListener> all = new ArrayList<>(this.listenerBeans.orderedStream().toList());
-		all.add(this.publisher::publishEvent);
-		for (LockEvent event = nextOrStart(all); event != null; event = nextOrStart(all)) {
-			publish(event, all);
+		for (LockEvent event = nextOrStart(); event != null; event = nextOrStart()) {
+			publish(event);
 		}
 		long discarded = discarded();
 		if (discarded > 0) {
@@ -87,10 +74,10 @@ final class ContextEventDispatcher {
 		}
 	}
 
-	private synchronized @Nullable LockEvent nextOrStart(List<LockEventListener> all) {
+	private synchronized @Nullable LockEvent nextOrStart() {
 		LockEvent next = this.deferred.poll();
 		if (next == null) {
-			this.listeners = all;
+			this.started = true;
 		}
 		return next;
 	}
@@ -99,14 +86,12 @@ final class ContextEventDispatcher {
 		return this.discarded;
 	}
 
-	private static void publish(LockEvent event, List<LockEventListener> listeners) {
-		for (LockEventListener listener : listeners) {
-			try {
-				listener.onEvent(event);
-			}
-			catch (Throwable ex) {
-				logger.error("Listener failed to process {}. The lock is not affected", event, ex);
-			}
+	private void publish(LockEvent event) {
+		try {
+			this.publisher.publishEvent(event);
+		}
+		catch (Throwable ex) {
+			logger.error("Listener failed to process {}. The lock is not affected", event, ex);
 		}
 	}
 

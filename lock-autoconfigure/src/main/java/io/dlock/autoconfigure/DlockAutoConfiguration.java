@@ -7,7 +7,6 @@ import java.util.Objects;
 
 import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockProperties.Store;
-import io.dlock.event.LockEventListener;
 import io.dlock.internal.aop.WorkerSupervisor;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.LeaseSettings;
@@ -69,9 +68,8 @@ public final class DlockAutoConfiguration {
 	}
 
 	@Bean
-	ContextEventDispatcher dlockEventDispatcher(ObjectProvider<LockEventListener> listeners,
-			ApplicationEventPublisher publisher) {
-		return new ContextEventDispatcher(listeners, publisher);
+	ContextEventDispatcher dlockEventDispatcher(ApplicationEventPublisher publisher) {
+		return new ContextEventDispatcher(publisher);
 	}
 
 	@Bean
@@ -95,7 +93,7 @@ public final class DlockAutoConfiguration {
 	private static RegistryLifecycle requireLifecycle(ObjectProvider<RegistryLifecycle> lifecycle) {
 		return lifecycle.getIfAvailable(() -> {
 			throw new IllegalStateException("dlock cannot start its LockRegistry because the bean has been wrapped or"
-					+ " replaced. To decorate the registry, use a Spring AOP proxy");
+					+ " replaced. Exclude the registry from the BeanPostProcessor that wraps it. To observe locks, listen for lock events");
 		});
 	}
 

@@ -15,8 +15,6 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean
 import org.springframework.boot.autoconfigure.condition.SearchStrategy;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Conditional;
-import org.springframework.core.Ordered;
-import org.springframework.core.annotation.Order;
 
 /**
  * Auto-configuration for lock and job metrics. Spring Boot binds them to the
@@ -33,9 +31,7 @@ import org.springframework.core.annotation.Order;
 @Conditional(OnDlockEnabledCondition.class)
 public final class DlockMetricsAutoConfiguration {
 
-	/** Ordered first so that slow listeners do not delay the recording of events. */
 	@Bean
-	@Order(Ordered.HIGHEST_PRECEDENCE)
 	@ConditionalOnBean(value = LockRegistry.class, search = SearchStrategy.CURRENT)
 	@ConditionalOnMissingBean
 	LockMetrics dlockMetrics(ObjectProvider<LockRegistry> registry) {

@@ -93,8 +93,8 @@ class JobConfiguration {
 			if (!jobs.isEmpty()) {
 				throw new IllegalStateException(
 						("@SingletonJob requires the auto-configured LockRegistry, but it was replaced by %s,"
-								+ " which cannot ensure that these jobs run once: %s. Remove that bean, or decorate dlock's registry"
-								+ " with a Spring AOP proxy")
+								+ " which cannot ensure that these jobs run once: %s. Remove that bean. To observe locks,"
+								+ " listen for lock events")
 							.formatted(registry.getClass().getName(), String.join(", ", jobs)));
 			}
 		};

@@ -9,7 +9,6 @@ import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
-import io.dlock.event.LockEventListener;
 import io.dlock.internal.core.DefaultLockRegistry;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -119,8 +118,7 @@ final class StartupHints {
 		}
 		// Only the definition knows the event type of a lambda.
 		ResolvableType type = beanFactory.getMergedBeanDefinition(name).getResolvableType();
-		return LockEventListener.class.isAssignableFrom(type.toClass())
-				|| LockEvent.class.isAssignableFrom(type.as(ApplicationListener.class).getGeneric().toClass());
+		return LockEvent.class.isAssignableFrom(type.as(ApplicationListener.class).getGeneric().toClass());
 	}
 
 	private boolean appearsToUseLocks() {

@@ -24,13 +24,11 @@ import org.springframework.context.ApplicationEvent;
  * concurrently, and their exceptions are logged without affecting the lock. Events that
  * occur while beans are being created are deferred until the application context starts.
  * <p>
- * Events are immutable.
+ * Events are immutable. Later versions may add subclasses.
  *
  * @since 0.1.0
- * @see LockEventListener
  */
-public abstract sealed class LockEvent extends ApplicationEvent
-		permits LockAcquiredEvent, LockReleasedEvent, LockFailedEvent, LockListeningEvent, LockLostEvent {
+public abstract class LockEvent extends ApplicationEvent {
 
 	/** The key of the lock. */
 	private final String key;

@@ -89,7 +89,7 @@ public class AheadOfTimeApplication {
 
 	static class OrderJob {
 
-		@SingletonJob("orders:#{#region.strip()}:#{#order.customer.id}")
+		@SingletonJob(key = "orders:#{#region.strip()}:#{#order.customer.id}")
 		Optional<String> run(Order order, String region) {
 			return Optional.of(CurrentLock.lease().key());
 		}

@@ -1,6 +1,7 @@
 package io.dlock.autoconfigure;
 
 import io.dlock.Lease;
+import io.dlock.LeaseDescription;
 import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockAutoConfigurationTests.Job;
 import io.dlock.internal.schedule.JobSchedulingConfigurer;
@@ -38,7 +39,7 @@ class ChildContextTests {
 				}
 				assertThat(lease.isValid()).isTrue();
 			}
-			assertThat(registry.leases()).singleElement().returns(token, Lease::fencingToken);
+			assertThat(registry.leases()).singleElement().returns(token, LeaseDescription::fencingToken);
 		}
 	}
 
@@ -76,7 +77,7 @@ class ChildContextTests {
 						"dlock.leader-election.keys=child")) {
 			LockRegistry registry = child.getBean(LockRegistry.class);
 			awaitLeadership(registry);
-			assertThat(registry.leases()).extracting(Lease::key).containsExactly("leader");
+			assertThat(registry.leases()).extracting(LeaseDescription::key).containsExactly("leader");
 		}
 	}
 

@@ -5,7 +5,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-
 import javax.sql.DataSource;
 
 import io.dlock.Lease;
@@ -16,7 +15,6 @@ import io.dlock.annotation.WithLock;
 import io.dlock.autoconfigure.DlockProperties.Store;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
-import io.dlock.event.LockEventListener;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.memory.InMemoryLocks;
 import io.dlock.testing.EventRecorder;
@@ -35,7 +33,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 import org.springframework.beans.factory.ObjectProvider;
-import org.springframework.beans.factory.support.StaticListableBeanFactory;
 import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.context.LifecycleAutoConfiguration;
@@ -46,6 +43,7 @@ import org.springframework.boot.sql.init.dependency.DatabaseInitializationDepend
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.context.ApplicationListener;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
@@ -201,9 +199,7 @@ class ContextLifetimeTests {
 
 	@Test
 	void excessStartupEventsAreReported(CapturedOutput output) {
-		ContextEventDispatcher dispatcher = new ContextEventDispatcher(
-				new StaticListableBeanFactory().getBeanProvider(LockEventListener.class),
-				(event) -> this.journal.add("event"));
+		ContextEventDispatcher dispatcher = new ContextEventDispatcher((event) -> this.journal.add("event"));
 		LockAcquiredEvent event = mock();
 		for (int i = 0; i < ContextEventDispatcher.MAX_DEFERRED_EVENTS + 3; i++) {
 			dispatcher.dispatch(event);
@@ -385,10 +381,10 @@ class ContextLifetimeTests {
 
 	}
 
-	record DependentListener(LockRegistry locks, Journal journal) implements LockEventListener {
+	record DependentListener(LockRegistry locks, Journal journal) implements ApplicationListener<LockEvent> {
 
 		@Override
-		public void onEvent(LockEvent event) {
+		public void onApplicationEvent(LockEvent event) {
 			this.journal.add(event.getClass().getSimpleName());
 		}
 

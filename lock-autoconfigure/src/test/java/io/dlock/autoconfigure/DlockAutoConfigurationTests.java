@@ -7,7 +7,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Stream;
-
 import javax.sql.DataSource;
 
 import com.zaxxer.hikari.HikariDataSource;
@@ -21,7 +20,6 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.autoconfigure.JdbcStoreConfiguration.LockDatabase;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
-import io.dlock.event.LockEventListener;
 import io.dlock.event.LockFailedEvent;
 import io.dlock.internal.memory.InMemoryLocks;
 import io.dlock.internal.schedule.JobPoller;
@@ -45,6 +43,7 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationListener;
 import org.springframework.context.annotation.Bean;
 import org.springframework.core.env.MapPropertySource;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -349,10 +348,10 @@ class DlockAutoConfigurationTests {
 
 	}
 
-	record AuditListener(Audit audit) implements LockEventListener {
+	record AuditListener(Audit audit) implements ApplicationListener<LockEvent> {
 
 		@Override
-		public void onEvent(LockEvent event) {
+		public void onApplicationEvent(LockEvent event) {
 		}
 
 	}

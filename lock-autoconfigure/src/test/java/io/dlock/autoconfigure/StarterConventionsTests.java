@@ -267,7 +267,7 @@ class StarterConventionsTests {
 					() -> DataSourceBuilder.create().url("jdbc:h2:mem:" + UUID.randomUUID()).build())
 			.run((context) -> assertThatIllegalStateException()
 				.isThrownBy(context.getBean(LockRegistry.class).obtain("a")::tryLock)
-				.withMessageContaining("Spring AOP proxy"));
+				.withMessageContaining("wrapped or replaced"));
 	}
 
 	@Test

@@ -9,6 +9,7 @@ import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.ForkJoinTask;
 
 import io.dlock.Lease;
+import io.dlock.LeaseDescription;
 import io.dlock.LossReason;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
@@ -88,7 +89,8 @@ class ApplicationFaultTests {
 			listener.blocked.await();
 			Lease lease = node.lock("orders").acquire();
 			TestApplications.sleep(TTL.plusMillis(200));
-			assertThat(node.locks().leases()).extracting(Lease::key).containsExactlyInAnyOrder("blocked", "orders");
+			assertThat(node.locks().leases()).extracting(LeaseDescription::key)
+				.containsExactlyInAnyOrder("blocked", "orders");
 			lease.close();
 			forceRelease("blocked");
 			this.applications.awaitEvent("node", EventType.LOST, "blocked");

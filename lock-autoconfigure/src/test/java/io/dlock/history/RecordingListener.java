@@ -5,15 +5,17 @@ import java.util.function.LongSupplier;
 
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
-import io.dlock.event.LockEventListener;
 import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
 
+import org.springframework.context.ApplicationListener;
+import org.springframework.core.Ordered;
+
 /**
  * Records lock events in a journal.
  */
-public final class RecordingListener implements LockEventListener {
+public final class RecordingListener implements ApplicationListener<LockEvent>, Consumer<LockEvent>, Ordered {
 
 	private final String node;
 
@@ -28,7 +30,17 @@ public final class RecordingListener implements LockEventListener {
 	}
 
 	@Override
-	public void onEvent(LockEvent event) {
+	public int getOrder() {
+		return HIGHEST_PRECEDENCE;
+	}
+
+	@Override
+	public void onApplicationEvent(LockEvent event) {
+		accept(event);
+	}
+
+	@Override
+	public void accept(LockEvent event) {
 		if (event instanceof LockAcquiredEvent acquired) {
 			write(event, acquired.getFencingToken(), HistoryEntry.EventType.ACQUIRED, "");
 		}

@@ -3,6 +3,7 @@ package io.dlock.testing;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
@@ -11,9 +12,11 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
+import io.dlock.LeaseDescription;
 import io.dlock.LockOptions;
 import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
@@ -98,9 +101,8 @@ public final class TestApplication implements AutoCloseable {
 	private void addRecorders(ConfigurableApplicationContext context) {
 		SeededBug bug = context.getEnvironment().getProperty("bug", SeededBug.class);
 		context.getBeanFactory().registerSingleton("node", this);
-		context.getBeanFactory()
-			.registerSingleton("recordingListener", new RecordingListener(this.name, System::nanoTime,
-					this.journal.andThen((entry) -> this.published.release())));
+		context.addApplicationListener(new RecordingListener(this.name, System::nanoTime,
+				this.journal.andThen((entry) -> this.published.release())));
 		context.getBeanFactory().addBeanPostProcessor(new BeanPostProcessor() {
 
 			@Override
@@ -115,21 +117,25 @@ public final class TestApplication implements AutoCloseable {
 	}
 
 	/**
-	 * Records the valid leases. The time is read after listing the leases and before
-	 * checking them, so each recorded lease was certainly valid at that time.
+	 * Records the valid leases. A lease is listed before the time is read and again
+	 * afterwards, so each recorded lease was certainly valid at that time.
 	 */
 	private void observeLeases() {
 		this.published.drainPermits();
-		var held = List.copyOf(locks().leases());
+		Set<String> held = locks().leases().stream().map(TestApplication::identify).collect(Collectors.toSet());
 		long now = System.nanoTime();
-		for (Lease lease : held) {
-			if (lease.isValid()) {
+		for (LeaseDescription lease : locks().leases()) {
+			if (held.contains(identify(lease))) {
 				this.journal.accept(new HistoryEntry.StillValid(this.name, lease.key(), lease.fencingToken(), now));
 			}
 		}
 		if (held.isEmpty()) {
 			awaitEvent();
 		}
+	}
+
+	private static String identify(LeaseDescription lease) {
+		return lease.key() + " " + lease.fencingToken();
 	}
 
 	/** Continuous polling would cost 3% of a CPU for each idle application. */

@@ -5,8 +5,10 @@ import java.time.Instant;
 
 import io.dlock.LockRegistry;
 import io.dlock.LockedRunnable;
-import io.dlock.event.LockEventListener;
+import io.dlock.event.LockEvent;
 import io.dlock.internal.memory.InMemoryLocks;
+
+import org.springframework.context.ApplicationListener;
 
 /**
  * In-memory locks for tests. They follow the same rules as locks in Redis or a database,
@@ -39,10 +41,17 @@ public final class TestLocks implements AutoCloseable {
 	/**
 	 * Creates and starts locks for a test without an application context. The TTL is 10
 	 * seconds. The caller must {@linkplain #close() close} the instance.
-	 * @param listeners the listeners that receive the events of the registry
 	 */
-	public TestLocks(LockEventListener... listeners) {
-		this(new InMemoryLocks(listeners));
+	public TestLocks() {
+		this(new InMemoryLocks());
+	}
+
+	/**
+	 * Variant of {@link #TestLocks()} for a test that verifies events.
+	 * @param listener the listener that receives the events of the registry
+	 */
+	public TestLocks(ApplicationListener<LockEvent> listener) {
+		this(new InMemoryLocks(listener::onApplicationEvent));
 	}
 
 	TestLocks(InMemoryLocks locks) {

@@ -69,8 +69,8 @@ public record InstanceDescriptor(String instanceId, String version, Instant star
 			Instant acquiredAt, Duration expiresIn) {
 
 		static HeldLockDescriptor of(HeldLock lock) {
-			return new HeldLockDescriptor(lock.key(), lock.kind(), lock.acquiredBy(), lock.fencingToken(), lock.since(),
-					lock.remaining());
+			return new HeldLockDescriptor(lock.key(), lock.kind(), lock.acquiredBy(), lock.fencingToken(),
+					lock.acquiredAt(), lock.remaining());
 		}
 
 	}

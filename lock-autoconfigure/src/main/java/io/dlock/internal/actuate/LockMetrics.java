@@ -11,7 +11,6 @@ import io.dlock.LockRegistry;
 import io.dlock.LossReason;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
-import io.dlock.event.LockEventListener;
 import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockListeningEvent;
 import io.dlock.event.LockLostEvent;
@@ -25,12 +24,15 @@ import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.Timer;
 import io.micrometer.core.instrument.binder.MeterBinder;
 
+import org.springframework.context.ApplicationListener;
+import org.springframework.core.Ordered;
+
 /**
  * {@link MeterBinder} that records lock events. Keys are unbounded and therefore not used
  * as tags. Every combination of tags is registered up front, so that an alert on the
  * increase of a counter fires for the first event.
  */
-public final class LockMetrics implements LockEventListener, MeterBinder {
+public final class LockMetrics implements ApplicationListener<LockEvent>, Ordered, MeterBinder {
 
 	private static final String WAIT = "dlock.lock.wait";
 
@@ -48,8 +50,8 @@ public final class LockMetrics implements LockEventListener, MeterBinder {
 
 	/**
 	 * Creates a binder.
-	 * @param lockRegistry supplies the lock registry, which depends on this listener and
-	 * is only resolved when a gauge is read
+	 * @param lockRegistry supplies the lock registry, which is only resolved when a gauge
+	 * is read
 	 */
 	public LockMetrics(Supplier<LockRegistry> lockRegistry) {
 		this.lockRegistry = lockRegistry;
@@ -101,8 +103,14 @@ public final class LockMetrics implements LockEventListener, MeterBinder {
 		}
 	}
 
+	/** Runs first, so that a slow or failing listener does not affect the meters. */
 	@Override
-	public void onEvent(LockEvent event) {
+	public int getOrder() {
+		return HIGHEST_PRECEDENCE;
+	}
+
+	@Override
+	public void onApplicationEvent(LockEvent event) {
 		for (MeterRegistry registry : this.meterRegistries) {
 			recordEvent(event, registry);
 		}

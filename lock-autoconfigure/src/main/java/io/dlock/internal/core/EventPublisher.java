@@ -8,10 +8,10 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 
 import io.dlock.LockRegistry;
 import io.dlock.event.LockEvent;
-import io.dlock.event.LockEventListener;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,7 +26,7 @@ final class EventPublisher implements Executor {
 
 	private final LockRegistry registry;
 
-	private final List<LockEventListener> listeners;
+	private final List<Consumer<LockEvent>> listeners;
 
 	private final ExecutorService executor;
 
@@ -34,7 +34,7 @@ final class EventPublisher implements Executor {
 
 	private final AtomicInteger pendingTasks = new AtomicInteger();
 
-	EventPublisher(LockRegistry registry, List<LockEventListener> listeners, ExecutorService executor, Timer timer) {
+	EventPublisher(LockRegistry registry, List<Consumer<LockEvent>> listeners, ExecutorService executor, Timer timer) {
 		this.registry = registry;
 		this.listeners = listeners;
 		this.executor = executor;
@@ -55,8 +55,8 @@ final class EventPublisher implements Executor {
 
 	/** Delivers an event to all listeners on the calling thread. */
 	void publish(LockEvent event) {
-		for (LockEventListener listener : this.listeners) {
-			runUserCode(() -> listener.onEvent(event));
+		for (Consumer<LockEvent> listener : this.listeners) {
+			runUserCode(() -> listener.accept(event));
 		}
 	}
 

@@ -5,6 +5,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 
+import io.dlock.LeaseDescription;
 import io.dlock.LockKind;
 import org.jspecify.annotations.Nullable;
 
@@ -36,8 +37,8 @@ public record InstanceStatus(String id, String version, Instant startedAt, Strin
 	 * @param acquiredBy the job that runs under the lock, or the thread that acquired it
 	 * @param remaining how long the lease stays valid without another renewal
 	 */
-	public record HeldLock(String key, LockKind kind, String acquiredBy, Instant since, long fencingToken,
-			Duration remaining) {
+	public record HeldLock(String key, LockKind kind, String acquiredBy, Instant acquiredAt, long fencingToken,
+			Duration remaining) implements LeaseDescription {
 	}
 
 	/**

@@ -43,6 +43,12 @@ final class LeaseHandle implements Lease {
 	 */
 	@Nullable Object unitOfWork;
 
+	/** The number of callbacks that are running. Confined to the owning thread. */
+	private int callbacks;
+
+	/** See {@link ThreadLeases#checkHeld}. Confined to the owning thread. */
+	private boolean disowned;
+
 	/** Creates the first handle of a lease, for the waiter that acquired it. */
 	LeaseHandle(HeldLease lease) {
 		this(lease, lease.initialRegistration);
@@ -68,6 +74,25 @@ final class LeaseHandle implements Lease {
 
 	HeldLease lease() {
 		return this.lease;
+	}
+
+	<T, E extends Exception> T runCallback(LockedCallable<T, E> work) throws E {
+		this.callbacks++;
+		try {
+			return work.call();
+		}
+		finally {
+			this.callbacks--;
+		}
+	}
+
+	/** A callback always exits its lock, so its transactions remain checked. */
+	void disownUnlessInCallback() {
+		this.disowned = this.callbacks == 0;
+	}
+
+	boolean isDisowned() {
+		return this.disowned;
 	}
 
 	private boolean isClosed() {

@@ -3,12 +3,13 @@ package io.dlock.internal.memory;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.function.Consumer;
 
 import io.dlock.Lease;
 import io.dlock.LeaseGroup;
 import io.dlock.LockRegistry;
 import io.dlock.LockedRunnable;
-import io.dlock.event.LockEventListener;
+import io.dlock.event.LockEvent;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.CallContext.JobAttempt;
 import io.dlock.internal.core.DefaultLeaseGroup;
@@ -35,13 +36,19 @@ public final class InMemoryLocks implements AutoCloseable {
 	private final DefaultLockRegistry registry;
 
 	/** Creates and starts a registry with the default settings. */
-	public InMemoryLocks(LockEventListener... listeners) {
-		this(new LeaseSettings("test", Duration.ofSeconds(10), Duration.ofSeconds(2)), List.of(listeners));
+	public InMemoryLocks() {
+		this((event) -> {
+		});
+	}
+
+	/** Creates and starts a registry with the default settings and a listener. */
+	public InMemoryLocks(Consumer<LockEvent> listener) {
+		this(new LeaseSettings("test", Duration.ofSeconds(10), Duration.ofSeconds(2)), List.of(listener));
 		this.registry.start();
 	}
 
 	/** Creates a registry that the application context will start. */
-	public InMemoryLocks(LeaseSettings settings, List<LockEventListener> listeners) {
+	public InMemoryLocks(LeaseSettings settings, List<Consumer<LockEvent>> listeners) {
 		this.settings = settings;
 		this.registry = new DefaultLockRegistry(this.store, settings, listeners, () -> this.timer);
 	}

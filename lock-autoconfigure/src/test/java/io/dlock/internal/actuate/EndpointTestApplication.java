@@ -64,7 +64,7 @@ class EndpointTestApplication {
 		}
 
 		@Scheduled(cron = LEAP_DAY)
-		@SingletonJob("#{{:}['missing']}")
+		@SingletonJob(key = "#{{:}['missing']}")
 		public void invalidKey() {
 		}
 

@@ -42,8 +42,10 @@ class LockMetricsTests {
 
 	@Test
 	void onEventRecordsWaitAndHoldTimes() {
-		this.metrics.onEvent(new LockAcquiredEvent(this.registry, "a", LockKind.JOB, 1, Duration.ofMillis(30)));
-		this.metrics.onEvent(new LockReleasedEvent(this.registry, "a", LockKind.JOB, 1, Duration.ofSeconds(2)));
+		this.metrics
+			.onApplicationEvent(new LockAcquiredEvent(this.registry, "a", LockKind.JOB, 1, Duration.ofMillis(30)));
+		this.metrics
+			.onApplicationEvent(new LockReleasedEvent(this.registry, "a", LockKind.JOB, 1, Duration.ofSeconds(2)));
 		Timer waited = this.meters.get("dlock.lock.wait").tag("kind", "job").timer();
 		assertThat(waited.count()).isOne();
 		assertThat(waited.totalTime(TimeUnit.MILLISECONDS)).isEqualTo(30);
@@ -55,9 +57,11 @@ class LockMetricsTests {
 
 	@Test
 	void onEventCountsFailuresAndContention() {
-		this.metrics.onEvent(new LockFailedEvent(this.registry, "a", LockKind.LOCK, FailureReason.TIMED_OUT, "other"));
-		this.metrics.onEvent(new LockFailedEvent(this.registry, "b", LockKind.LOCK, FailureReason.TIMED_OUT, null));
-		this.metrics.onEvent(new LockListeningEvent(this.registry, "a", LockKind.LEADERSHIP, "other", 1));
+		this.metrics.onApplicationEvent(
+				new LockFailedEvent(this.registry, "a", LockKind.LOCK, FailureReason.TIMED_OUT, "other"));
+		this.metrics
+			.onApplicationEvent(new LockFailedEvent(this.registry, "b", LockKind.LOCK, FailureReason.TIMED_OUT, null));
+		this.metrics.onApplicationEvent(new LockListeningEvent(this.registry, "a", LockKind.LEADERSHIP, "other", 1));
 		assertThat(counter("dlock.lock.failed", "lock", "timed_out").count()).isEqualTo(2);
 		assertThat(counter("dlock.lock.failed", "lock", "held").count()).isZero();
 		assertThat(this.meters.get("dlock.lock.contended").tag("kind", "leadership").counter().count()).isOne();
@@ -66,8 +70,8 @@ class LockMetricsTests {
 	@Test
 	void onEventWhenLossIsRedeliveredCountsItOnce() {
 		for (boolean redelivered : new boolean[] { false, true }) {
-			this.metrics.onEvent(new LockLostEvent(this.registry, "a", LockKind.LOCK, 1, LossReason.TAKEN_OVER,
-					Instant.EPOCH, redelivered));
+			this.metrics.onApplicationEvent(new LockLostEvent(this.registry, "a", LockKind.LOCK, 1,
+					LossReason.TAKEN_OVER, Instant.EPOCH, redelivered));
 		}
 		assertThat(counter("dlock.lock.lost", "lock", "taken_over").count()).isOne();
 	}
@@ -75,9 +79,9 @@ class LockMetricsTests {
 	@Test
 	void onEventRecordsInEachBoundRegistry() {
 		SimpleMeterRegistry second = new SimpleMeterRegistry();
-		this.metrics.onEvent(new LockListeningEvent(this.registry, "a", LockKind.LOCK, "other", 1));
+		this.metrics.onApplicationEvent(new LockListeningEvent(this.registry, "a", LockKind.LOCK, "other", 1));
 		this.metrics.bindTo(second);
-		this.metrics.onEvent(new LockListeningEvent(this.registry, "a", LockKind.LOCK, "other", 1));
+		this.metrics.onApplicationEvent(new LockListeningEvent(this.registry, "a", LockKind.LOCK, "other", 1));
 		assertThat(this.meters.get("dlock.lock.contended").tag("kind", "lock").counter().count()).isEqualTo(2);
 		assertThat(second.get("dlock.lock.contended").tag("kind", "lock").counter().count()).isOne();
 	}

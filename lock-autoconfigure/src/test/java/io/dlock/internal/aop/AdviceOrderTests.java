@@ -129,7 +129,7 @@ class AdviceOrderTests {
 		}
 
 		@PreAuthorize("hasRole('SHIPPING')")
-		@SingletonJob("clean")
+		@SingletonJob(key = "clean")
 		void clean() {
 			this.application.log().add("clean");
 		}

@@ -105,7 +105,7 @@ class IgnoredAnnotationValidatorTests {
 	}
 
 	@Retention(RetentionPolicy.RUNTIME)
-	@SingletonJob("stock")
+	@SingletonJob(key = "stock")
 	@interface StockJob {
 
 	}
@@ -209,7 +209,7 @@ class IgnoredAnnotationValidatorTests {
 	static class TwoJobs {
 
 		@StockJob
-		@SingletonJob("orders")
+		@SingletonJob(key = "orders")
 		public void run() {
 		}
 
@@ -227,7 +227,7 @@ class IgnoredAnnotationValidatorTests {
 	static class JobOverridesLock implements Orders {
 
 		@Override
-		@SingletonJob("orders")
+		@SingletonJob(key = "orders")
 		public void run() {
 		}
 
@@ -262,7 +262,7 @@ class IgnoredAnnotationValidatorTests {
 	static class ReplacesJobKey implements OrdersJob {
 
 		@Override
-		@SingletonJob("stock")
+		@SingletonJob(key = "stock")
 		public void run() {
 		}
 

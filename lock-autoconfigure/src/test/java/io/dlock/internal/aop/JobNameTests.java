@@ -17,6 +17,7 @@ import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.support.PropertySourcesPlaceholderConfigurer;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatException;
 import static org.assertj.core.api.Assertions.tuple;
 
 /**
@@ -53,9 +54,15 @@ class JobNameTests {
 		assertThat(this.context.beans.getBean(LockAnnotationBeanPostProcessor.class).singletonJobs())
 			.extracting(LockAttribute::id, LockAttribute::key)
 			.containsExactlyInAnyOrder(tuple("both", "lock"), tuple("named", "named"),
-					tuple("shop:jobNameTests.Defaults.key", "report"),
+					tuple("shop-report", "shop-report"), tuple("shop:jobNameTests.Defaults.key", "report"),
 					tuple("shop:jobNameTests.Defaults.plain", "shop:jobNameTests.Defaults.plain"),
 					tuple("shop:jobNameTests.Defaults.plain(String)", "shop:jobNameTests.Defaults.plain(String)"));
+	}
+
+	@Test
+	void startupWhenNameHasExpressionFails() {
+		assertThatException().isThrownBy(() -> this.context.start(NameWithExpression.class))
+			.withStackTraceContaining("Move the expression to the key attribute");
 	}
 
 	@Test
@@ -102,7 +109,7 @@ class JobNameTests {
 		void named() {
 		}
 
-		@SingletonJob("${report.lock}")
+		@SingletonJob(key = "${report.lock}")
 		void key() {
 		}
 
@@ -110,15 +117,15 @@ class JobNameTests {
 		void plain() {
 		}
 
-		@SingletonJob("tenant:#{#id}")
+		@SingletonJob(key = "tenant:#{#id}")
 		void tenant(String id) {
 		}
 
-		@SingletonJob("database")
+		@SingletonJob(key = "database")
 		void first() {
 		}
 
-		@SingletonJob("database")
+		@SingletonJob(key = "database")
 		void second() {
 		}
 
@@ -134,12 +141,16 @@ class JobNameTests {
 		void plain(String tenant) {
 		}
 
-		@SingletonJob("report")
+		@SingletonJob(key = "report")
 		void key() {
 		}
 
 		@SingletonJob(name = "named")
 		void name() {
+		}
+
+		@SingletonJob("shop-report")
+		void value() {
 		}
 
 		@SingletonJob(key = "lock", name = "both")
@@ -150,9 +161,17 @@ class JobNameTests {
 
 	static class Invoices {
 
-		@SingletonJob("invoices")
+		@SingletonJob(key = "invoices")
 		void send() {
 		}
+
+		@SingletonJob(key = "invoices:#{#tenant}")
+		void send(String tenant) {
+		}
+
+	}
+
+	static class NameWithExpression {
 
 		@SingletonJob("invoices:#{#tenant}")
 		void send(String tenant) {
@@ -170,7 +189,7 @@ class JobNameTests {
 
 	static class DefaultName {
 
-		@SingletonJob("report")
+		@SingletonJob(key = "report")
 		void job() {
 		}
 

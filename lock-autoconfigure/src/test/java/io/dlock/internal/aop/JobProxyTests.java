@@ -154,7 +154,7 @@ class JobProxyTests {
 			this.application = application;
 		}
 
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		@Transactional
 		void job() {
 			this.application.log().add("work");
@@ -171,7 +171,7 @@ class JobProxyTests {
 		}
 
 		@Async
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		void job() {
 			this.application.log().add("work");
 		}
@@ -180,7 +180,7 @@ class JobProxyTests {
 
 	interface GenericJob<T> {
 
-		@SingletonJob("#{#a0}")
+		@SingletonJob(key = "#{#a0}")
 		void job(T name);
 
 	}
@@ -232,7 +232,7 @@ class JobProxyTests {
 
 	static class HiddenJob {
 
-		@SingletonJob("hidden")
+		@SingletonJob(key = "hidden")
 		public void job() {
 		}
 

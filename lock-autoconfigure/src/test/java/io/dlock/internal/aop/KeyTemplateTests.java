@@ -211,7 +211,7 @@ class KeyTemplateTests {
 		void byDefault(String name, int number) {
 		}
 
-		@SingletonJob("invoice-${region:none}-#{#name}")
+		@SingletonJob(key = "invoice-${region:none}-#{#name}")
 		void mixed(String name) {
 		}
 
@@ -239,7 +239,7 @@ class KeyTemplateTests {
 
 	}
 
-	@SingletonJob("composed")
+	@SingletonJob(key = "composed")
 	@Retention(RetentionPolicy.RUNTIME)
 	@interface Composed {
 

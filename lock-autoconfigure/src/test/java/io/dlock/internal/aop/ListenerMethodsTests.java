@@ -105,53 +105,53 @@ class ListenerMethodsTests {
 	static class Listeners implements MessageListener<String>, Consumer<String> {
 
 		@KafkaListener
-		@SingletonJob("orders")
+		@SingletonJob(key = "orders")
 		public void kafka(String message) {
 		}
 
 		@KafkaListener
 		@KafkaListener
-		@SingletonJob("orders")
+		@SingletonJob(key = "orders")
 		public void repeated(String message) {
 		}
 
 		@RabbitHandler
-		@SingletonJob("orders")
+		@SingletonJob(key = "orders")
 		public void handler(String message) {
 		}
 
 		@OrderQueue
-		@SingletonJob("orders")
+		@SingletonJob(key = "orders")
 		public void composed(String message) {
 		}
 
 		@EventListener
-		@SingletonJob("orders")
+		@SingletonJob(key = "orders")
 		public void event(String event) {
 		}
 
 		@EventListener({ ApplicationReadyEvent.class, String.class })
-		@SingletonJob("orders")
+		@SingletonJob(key = "orders")
 		public void declaredEvent() {
 		}
 
 		@Override
-		@SingletonJob("orders")
+		@SingletonJob(key = "orders")
 		public void onMessage(String message) {
 		}
 
 		@Override
-		@SingletonJob("orders")
+		@SingletonJob(key = "orders")
 		public void accept(String message) {
 		}
 
 		@EventListener(ApplicationReadyEvent.class)
-		@SingletonJob("orders")
+		@SingletonJob(key = "orders")
 		public void ready() {
 		}
 
 		@EventListener
-		@SingletonJob("orders")
+		@SingletonJob(key = "orders")
 		public void started(ContextStartedEvent event) {
 		}
 
@@ -160,7 +160,7 @@ class ListenerMethodsTests {
 		public void locked(String message) {
 		}
 
-		@SingletonJob("orders")
+		@SingletonJob(key = "orders")
 		public void plain(String argument) {
 		}
 

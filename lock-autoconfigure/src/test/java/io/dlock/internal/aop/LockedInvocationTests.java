@@ -327,12 +327,12 @@ class LockedInvocationTests {
 
 	static class Jobs {
 
-		@SingletonJob("work")
+		@SingletonJob(key = "work")
 		void run(Runnable work) {
 			work.run();
 		}
 
-		@SingletonJob("other")
+		@SingletonJob(key = "other")
 		void other(Runnable work) {
 			work.run();
 		}
@@ -346,7 +346,7 @@ class LockedInvocationTests {
 		void waiting() {
 		}
 
-		@SingletonJob("assertingLock")
+		@SingletonJob(key = "assertingLock")
 		void assertingLock() {
 			CurrentLock.assertHeld();
 		}
@@ -355,7 +355,7 @@ class LockedInvocationTests {
 			assertingLock();
 		}
 
-		@SingletonJob("work")
+		@SingletonJob(key = "work")
 		CompletableFuture<String> future(CompletableFuture<String> future, Runnable work) {
 			work.run();
 			return future;

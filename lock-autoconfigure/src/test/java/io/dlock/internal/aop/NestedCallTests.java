@@ -136,7 +136,7 @@ class NestedCallTests {
 
 	static class Methods {
 
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		void job(Runnable work) {
 			work.run();
 		}
@@ -151,7 +151,7 @@ class NestedCallTests {
 			work.run();
 		}
 
-		@SingletonJob("inner")
+		@SingletonJob(key = "inner")
 		void innerJob(Runnable work) {
 			work.run();
 		}

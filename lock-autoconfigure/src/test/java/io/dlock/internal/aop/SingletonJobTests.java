@@ -105,19 +105,19 @@ class SingletonJobTests extends MethodLockContract {
 	static class OneKey extends Methods {
 
 		@Override
-		@SingletonJob("work")
+		@SingletonJob(key = "work")
 		String value(Callable<String> work) throws Exception {
 			return super.value(work);
 		}
 
 		@Override
-		@SingletonJob("work")
+		@SingletonJob(key = "work")
 		CompletableFuture<String> future(Callable<String> work) {
 			return super.future(work);
 		}
 
 		@Override
-		@SingletonJob("work")
+		@SingletonJob(key = "work")
 		CompletableFuture<String> given(CompletableFuture<String> work) {
 			return super.given(work);
 		}
@@ -142,12 +142,12 @@ class SingletonJobTests extends MethodLockContract {
 
 	static class Jobs {
 
-		@SingletonJob("work")
+		@SingletonJob(key = "work")
 		void run(Runnable work) {
 			work.run();
 		}
 
-		@SingletonJob("work")
+		@SingletonJob(key = "work")
 		void other(Runnable work) {
 			work.run();
 		}
@@ -157,12 +157,12 @@ class SingletonJobTests extends MethodLockContract {
 			work.run();
 		}
 
-		@SingletonJob("work")
+		@SingletonJob(key = "work")
 		Optional<String> optional() {
 			return Optional.of("done");
 		}
 
-		@SingletonJob("work")
+		@SingletonJob(key = "work")
 		CompletionStage<String> stage(CompletionStage<String> stage) {
 			return stage;
 		}

@@ -53,6 +53,43 @@ class DistributedLockTests extends TwoInstancesTestSupport {
 	}
 
 	@Test
+	void isHeldByCurrentThreadOnlyForOwningThread() throws Exception {
+		assertThat(this.lock.isHeldByCurrentThread()).isFalse();
+		this.lock.run(() -> {
+			assertThat(this.registry.obtain("a").isHeldByCurrentThread()).isTrue();
+			assertThat(this.elsewhere.obtain("a").isHeldByCurrentThread()).isFalse();
+			assertThat(this.executor.submit(this.lock::isHeldByCurrentThread).get()).isFalse();
+		});
+		try (Lease lease = this.lock.acquire()) {
+			assertThat(this.lock.isHeldByCurrentThread()).isFalse();
+			assertThat(lease.call(this.lock::isHeldByCurrentThread)).isTrue();
+		}
+	}
+
+	@Test
+	void unlockOfLostLockIsOptionalAfterIsHeldByCurrentThread() {
+		for (String key : List.of("unlocked", "skipped")) {
+			DistributedLock lock = this.registry.obtain(key, LockOptions.defaults().withTtl(Duration.ofSeconds(1)));
+			lock.lock();
+			lock.currentLease().reportStaleToken(lock.currentLease().fencingToken() + 1);
+			assertThat(lock.isHeldByCurrentThread()).isFalse();
+			if (key.equals("unlocked")) {
+				assertThatExceptionOfType(LockLostException.class).isThrownBy(lock::unlock);
+			}
+			assertThat(lock.call(lock::isHeldByCurrentThread)).isTrue();
+		}
+	}
+
+	@Test
+	void callbackStillOwnsLostLockAfterIsHeldByCurrentThread() {
+		assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> this.lock.run(() -> {
+			this.lock.currentLease().reportStaleToken(this.lock.currentLease().fencingToken() + 1);
+			assertThat(this.lock.isHeldByCurrentThread()).isFalse();
+			assertThatExceptionOfType(LockLostException.class).isThrownBy(this.lock::tryLock);
+		}));
+	}
+
+	@Test
 	void reentrancyDependsOnKeyRatherThanLockObject() {
 		this.lock.lock();
 		DistributedLock other = this.registry.obtain("a", LockOptions.defaults().withTtl(Duration.ofSeconds(3)));

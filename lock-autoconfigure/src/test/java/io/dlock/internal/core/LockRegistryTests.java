@@ -9,6 +9,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 
 import io.dlock.Leadership;
 import io.dlock.Lease;
+import io.dlock.LeaseDescription;
 import io.dlock.LeaseGroup;
 import io.dlock.LockKind;
 import io.dlock.LockLostException;
@@ -38,7 +39,7 @@ class LockRegistryTests extends TwoInstancesTestSupport {
 	@Test
 	void groupHoldsAllLocksUntilClosed() throws Exception {
 		try (LeaseGroup group = this.registry.acquireAll(LONG, "account:9", "account:7", "account:9")) {
-			assertThat(this.registry.leases()).extracting(Lease::key)
+			assertThat(this.registry.leases()).extracting(LeaseDescription::key)
 				.containsExactlyInAnyOrder("account:7", "account:9");
 			assertThat(group.isValid()).isTrue();
 			assertThat(group.leases()).extracting(Lease::key).containsExactly("account:7", "account:9");
@@ -57,21 +58,21 @@ class LockRegistryTests extends TwoInstancesTestSupport {
 		assertThat(reasons).containsExactly(LossReason.REVOKED);
 		assertThat(group.isValid()).isFalse();
 		assertThatExceptionOfType(LockLostException.class).isThrownBy(group::assertHeld);
-		assertThat(this.registry.leases()).extracting(Lease::key).containsExactlyInAnyOrder("a", "c");
+		assertThat(this.registry.leases()).extracting(LeaseDescription::key).containsExactlyInAnyOrder("a", "c");
 		group.close();
 		assertThat(this.registry.leases()).isEmpty();
 		assertThat(isFreeElsewhere()).isTrue();
 	}
 
 	@Test
-	void listedLeaseCannotBeReleased() {
-		this.lock.lock();
-		Lease listed = this.registry.leases().iterator().next();
-		assertThatExceptionOfType(UnsupportedOperationException.class).isThrownBy(listed::close);
-		assertThatExceptionOfType(UnsupportedOperationException.class).isThrownBy(listed::releaseAsync);
-		assertThat(listed.isValid()).isTrue();
-		this.lock.unlock();
-		assertThat(listed.isValid()).isFalse();
+	void leasesAreDescriptions() {
+		this.lock.run(() -> assertThat(this.registry.leases()).singleElement().satisfies((listed) -> {
+			assertThat(listed).isNotInstanceOf(AutoCloseable.class);
+			assertThat(listed.key()).isEqualTo("a");
+			assertThat(listed.kind()).isEqualTo(LockKind.LOCK);
+			assertThat(listed.fencingToken()).isEqualTo(this.lock.currentLease().fencingToken());
+			assertThat(listed.remaining()).isPositive();
+		}));
 	}
 
 	@Test

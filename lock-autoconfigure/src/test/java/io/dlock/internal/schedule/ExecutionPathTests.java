@@ -310,7 +310,7 @@ class ExecutionPathTests {
 		void constantKey(String tenant) {
 		}
 
-		@SingletonJob("invoices:#{#tenant}")
+		@SingletonJob(key = "invoices:#{#tenant}")
 		void keyPerTenant(String tenant) {
 		}
 

@@ -395,7 +395,7 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 
 	static class EveryFiveSeconds extends LongJob {
 
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		@Scheduled(cron = "*/5 * * * * *")
 		void job() throws InterruptedException {
 			run("job");
@@ -406,7 +406,7 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	static class EveryThreeSeconds extends EveryFiveSeconds {
 
 		@Override
-		@SingletonJob("job of the subclass")
+		@SingletonJob(key = "job of the subclass")
 		@Scheduled(cron = "*/3 * * * * *")
 		void job() throws InterruptedException {
 			run("subclass");
@@ -416,7 +416,7 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 
 	static class OneTimeJob {
 
-		@SingletonJob("one-time")
+		@SingletonJob(key = "one-time")
 		@Scheduled(initialDelay = 10)
 		void job() {
 		}
@@ -425,13 +425,13 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 
 	static class TwoJobs extends LongJob {
 
-		@SingletonJob("both")
+		@SingletonJob(key = "both")
 		@Scheduled(cron = "*/2 * * * * *")
 		void one() throws InterruptedException {
 			run("one");
 		}
 
-		@SingletonJob("both")
+		@SingletonJob(key = "both")
 		@Scheduled(cron = "*/2 * * * * *")
 		void two() throws InterruptedException {
 			run("two");
@@ -709,7 +709,7 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 			return "north";
 		}
 
-		@SingletonJob("region #{@region}")
+		@SingletonJob(key = "region #{@region}")
 		@Scheduled(fixedRate = 1, timeUnit = TimeUnit.DAYS)
 		void job() {
 		}

@@ -348,7 +348,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	static class ForbiddenTenants {
 
 		@PreAuthorize("denyAll()")
-		@SingletonJob("#{#tenant}")
+		@SingletonJob(key = "#{#tenant}")
 		void work(String tenant) {
 		}
 
@@ -356,7 +356,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 
 	static class CronJob extends RecordedJob {
 
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		@Scheduled(cron = "* * * * * *")
 		void job() {
 			this.executions.record("job");
@@ -366,7 +366,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 
 	static class RateJob extends RecordedJob {
 
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		@Scheduled(fixedRate = 1000)
 		void job() {
 			this.executions.record("job");
@@ -376,7 +376,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 
 	static class MicrosecondsJob extends RecordedJob {
 
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		@Scheduled(fixedDelay = 500, timeUnit = TimeUnit.MICROSECONDS)
 		void job() {
 			this.executions.record("job");
@@ -386,7 +386,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 
 	static class DelayJob extends RecordedJob {
 
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		@Scheduled(fixedDelay = 500)
 		void job() throws InterruptedException {
 			this.executions.record("job");
@@ -397,13 +397,13 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 
 	static class OnceJob extends RecordedJob {
 
-		@SingletonJob("delay")
+		@SingletonJob(key = "delay")
 		@Scheduled(fixedDelay = Long.MAX_VALUE)
 		void delay() {
 			this.executions.record("delay");
 		}
 
-		@SingletonJob("rate")
+		@SingletonJob(key = "rate")
 		@Scheduled(fixedRate = Long.MAX_VALUE)
 		void rate() {
 			this.executions.record("rate");
@@ -413,7 +413,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 
 	static class DelayedJob extends RecordedJob {
 
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		@Scheduled(fixedRate = 500, initialDelay = 4000)
 		void job() {
 			this.executions.record("job");
@@ -423,7 +423,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 
 	static class RareJob extends RecordedJob {
 
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		@Scheduled(cron = "*/10 * * * * *")
 		void job() {
 			this.executions.record("job");
@@ -453,7 +453,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 
 	static class Callee extends RecordedJob {
 
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		void job() {
 			this.executions.record("job");
 		}
@@ -463,7 +463,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	static class AsyncJob extends RecordedJob {
 
 		@Async("newThread")
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		@Scheduled(cron = "* * * * * *")
 		void job() {
 			assertThat(Thread.currentThread().getName()).isEqualTo("new thread");
@@ -481,7 +481,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	static class InterfaceJob extends RecordedJob implements Job {
 
 		@Override
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		@Scheduled(cron = "* * * * * *")
 		public void job() {
 			this.executions.record("job");
@@ -491,7 +491,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 
 	static class ThreadPerRunJob extends RecordedJob {
 
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		@Scheduled(cron = "* * * * * *", scheduler = "threadPerRun", zone = "Asia/Tokyo")
 		void job() {
 			this.executions.record("job");
@@ -517,7 +517,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 
 	static class TwoSchedules extends RecordedJob {
 
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		@Scheduled(cron = "* * * * * *")
 		@Scheduled(fixedRate = 700)
 		void job() {

@@ -227,17 +227,17 @@ class ProgrammaticSchedulingTests extends MultiInstanceTestSupport {
 
 		private final AtomicInteger attempts = new AtomicInteger();
 
-		@SingletonJob("job")
+		@SingletonJob(key = "job")
 		void job() {
 			this.executions.record("job");
 		}
 
-		@SingletonJob("other")
+		@SingletonJob(key = "other")
 		void other() {
 			this.executions.record("other");
 		}
 
-		@SingletonJob("outer")
+		@SingletonJob(key = "outer")
 		void outer() {
 			this.executions.record("outer");
 			this.self.job();
