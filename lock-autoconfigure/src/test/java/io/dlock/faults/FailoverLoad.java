@@ -10,6 +10,8 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 
@@ -33,7 +35,8 @@ import static org.awaitility.Awaitility.await;
  * Instances that compete for locks during a failover, and record each violated guarantee.
  * Every instance holds one lock permanently, tries a new key every 20 ms and holds the
  * last hundred of them, waits for a contended lock, and runs a very short job every
- * second.
+ * second. In addition, all instances compete for a new long lock five times a second,
+ * which is held for longer than the TTL.
  */
 final class FailoverLoad implements AutoCloseable {
 
@@ -41,13 +44,17 @@ final class FailoverLoad implements AutoCloseable {
 
 	private static final int RECENT_LOCKS = 100;
 
+	private static final long LONG_KEY_INTERVAL_MILLIS = 200;
+
 	final Queue<String> violations = new ConcurrentLinkedQueue<>();
 
 	private final LongAdder grants = new LongAdder();
 
 	private final LongAdder unavailable = new LongAdder();
 
-	private final AtomicLong maxWaitMillis = new AtomicLong();
+	private final AtomicLong lastGrantAt = new AtomicLong(System.nanoTime());
+
+	private final AtomicLong longestPauseNanos = new AtomicLong();
 
 	final Map<Instant, Boolean> executions = new ConcurrentHashMap<>();
 
@@ -57,8 +64,27 @@ final class FailoverLoad implements AutoCloseable {
 
 	private final List<String> properties;
 
-	FailoverLoad(List<String> properties) {
-		this.properties = properties;
+	private final Duration longHold;
+
+	FailoverLoad(List<String> properties, Duration ttl) {
+		this.properties = new ArrayList<>(properties);
+		this.properties.add("dlock.ttl=" + ttl.toMillis() + "ms");
+		this.longHold = ttl.plusSeconds(1);
+	}
+
+	/** Returns the longest time without any grant since the previous call. */
+	long takeLongestPauseMillis() {
+		return TimeUnit.NANOSECONDS.toMillis(this.longestPauseNanos.getAndSet(0));
+	}
+
+	/**
+	 * Waits until the long locks that are held now have been held for their full time.
+	 */
+	void awaitLongLocks() {
+		long now = System.nanoTime();
+		await().until(() -> this.instances.stream()
+			.flatMap((instance) -> instance.longLocks.stream())
+			.allMatch((lock) -> lock.acquiredAt() - now > 0));
 	}
 
 	Instance start() {
@@ -79,6 +105,8 @@ final class FailoverLoad implements AutoCloseable {
 
 	private Lease acquired(Lease lease) {
 		this.grants.increment();
+		long now = System.nanoTime();
+		this.longestPauseNanos.accumulateAndGet(now - this.lastGrantAt.getAndSet(now), Math::max);
 		Lease other = this.holders.put(lease.key(), lease);
 		if (other != null && other.isValid()) {
 			this.violations.add("granted twice: " + lease.key());
@@ -103,8 +131,8 @@ final class FailoverLoad implements AutoCloseable {
 
 	@Override
 	public String toString() {
-		return "%s grants, %d executions, %s unavailable, longest wait %s ms, %d violations".formatted(this.grants,
-				this.executions.size(), this.unavailable, this.maxWaitMillis, this.violations.size());
+		return "%s grants, %d executions, %s unavailable, %d violations".formatted(this.grants, this.executions.size(),
+				this.unavailable, this.violations.size());
 	}
 
 	final class Instance implements AutoCloseable {
@@ -117,6 +145,8 @@ final class FailoverLoad implements AutoCloseable {
 
 		private final Deque<Lease> recent = new ArrayDeque<>();
 
+		private final Queue<LongLock> longLocks = new ConcurrentLinkedQueue<>();
+
 		private volatile boolean stopped;
 
 		private volatile Lease permanent;
@@ -125,6 +155,7 @@ final class FailoverLoad implements AutoCloseable {
 			this.context = context;
 			this.locks = context.getBean(LockRegistry.class);
 			runInLoop(this::tryCurrentKey);
+			runInLoop(this::tryLongKey);
 			runInLoop(this::contend);
 		}
 
@@ -150,13 +181,26 @@ final class FailoverLoad implements AutoCloseable {
 			TestApplications.sleep(Duration.ofMillis(KEY_INTERVAL_MILLIS));
 		}
 
-		private void contend() throws InterruptedException {
-			boolean connected = isWorking();
-			long startedAt = System.nanoTime();
-			Lease lease = acquired(this.locks.obtain("contended").acquire());
-			if (connected) {
-				FailoverLoad.this.maxWaitMillis.accumulateAndGet(TestApplications.millisSince(startedAt), Math::max);
+		private void tryLongKey() throws InterruptedException {
+			while (!this.longLocks.isEmpty() && System.nanoTime()
+					- this.longLocks.element().acquiredAt() > FailoverLoad.this.longHold.toNanos()) {
+				release(this.longLocks.remove().lease());
 			}
+			long current = System.nanoTime() / 1_000_000 / LONG_KEY_INTERVAL_MILLIS;
+			// Keys of up to ten seconds ago as well, which span the pause of a failover.
+			for (long key : new long[] { current, current - ThreadLocalRandom.current().nextInt(50) }) {
+				String name = "long:" + key;
+				if (this.longLocks.stream().noneMatch((lock) -> lock.lease().key().equals(name))) {
+					this.locks.obtain(name)
+						.tryAcquire()
+						.ifPresent((lease) -> this.longLocks.add(new LongLock(acquired(lease), System.nanoTime())));
+				}
+			}
+			TestApplications.sleep(Duration.ofMillis(KEY_INTERVAL_MILLIS));
+		}
+
+		private void contend() throws InterruptedException {
+			Lease lease = acquired(this.locks.obtain("contended").acquire());
 			TestApplications.sleep(Duration.ofMillis(KEY_INTERVAL_MILLIS));
 			release(lease);
 		}
@@ -187,12 +231,17 @@ final class FailoverLoad implements AutoCloseable {
 			this.stopped = true;
 			await().until(() -> this.threads.stream().noneMatch(Thread::isAlive));
 			this.recent.forEach(FailoverLoad.this::release);
+			this.longLocks.forEach((lock) -> release(lock.lease()));
+			this.longLocks.clear();
 			if (this.permanent != null) {
 				release(this.permanent);
 			}
 			this.context.close();
 		}
 
+	}
+
+	private record LongLock(Lease lease, long acquiredAt) {
 	}
 
 	private interface Step {

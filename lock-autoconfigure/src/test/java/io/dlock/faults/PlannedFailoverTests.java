@@ -1,6 +1,7 @@
 package io.dlock.faults;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
@@ -19,7 +20,8 @@ import static org.awaitility.Awaitility.await;
 
 /**
  * Tests for failovers under load in which the former master stays writable. An instance
- * starts during each failover. Use {@code -Dfailovers=20} to run more than one.
+ * starts during each failover. Use {@code -Dfailovers=20} to run more than one. Each test
+ * prints the longest pause in acquisitions for each failover.
  */
 @Tag("slow")
 @Timeout(value = 1, unit = TimeUnit.HOURS)
@@ -28,13 +30,41 @@ class PlannedFailoverTests {
 	private static final int FAILOVERS = Integer.getInteger("failovers", 1);
 
 	@Test
-	void guaranteesHoldInPlannedFailoversWithOneReplica() throws Exception {
-		assertGuaranteesHold(1, SentinelSet::replaceMaster);
+	void guaranteesHoldWithRecommendedSettings() throws Exception {
+		try (SentinelSet set = SentinelSet.start()) {
+			assertGuaranteesHold(set, Duration.ofSeconds(10), SentinelSet::replaceMaster);
+		}
 	}
 
+	/** The new master rejects writes for five seconds, until a replica is in sync. */
 	@Test
-	void guaranteesHoldInPlannedFailoversWithTwoReplicas() throws Exception {
-		assertGuaranteesHold(2, SentinelSet::replaceMaster);
+	void guaranteesHoldWithDefaultSyncDelay() throws Exception {
+		try (SentinelSet set = SentinelSet.start()) {
+			set.configure("repl-diskless-sync-delay", "5");
+			assertGuaranteesHold(set, Duration.ofSeconds(15), SentinelSet::replaceMaster);
+		}
+	}
+
+	/** The setup of the tutorial, in which both masters accept writes throughout. */
+	@Test
+	void guaranteesHoldWithOneReplicaThatIsNotRequired() throws Exception {
+		try (SentinelSet set = SentinelSet.start(1)) {
+			set.configure("min-replicas-to-write", "0");
+			assertGuaranteesHold(set, Duration.ofSeconds(10), SentinelSet::replaceMaster);
+		}
+	}
+
+	/** As the shutdown hook in {@code docs/operations/kubernetes.md} does. */
+	@Test
+	void guaranteesHoldWhenWritesArePausedFirst() throws Exception {
+		try (SentinelSet set = SentinelSet.start()) {
+			assertGuaranteesHold(set, Duration.ofSeconds(10), (servers) -> {
+				RedisServer former = servers.currentMaster();
+				former.cli("CLIENT", "PAUSE", "30000", "WRITE");
+				servers.replaceMaster();
+				former.restart();
+			});
+		}
 	}
 
 	/**
@@ -42,37 +72,40 @@ class PlannedFailoverTests {
 	 */
 	@Test
 	void guaranteesHoldWhenOnlySentinelsCannotReachMaster() throws Exception {
-		assertGuaranteesHold(1, (set) -> {
-			RedisServer former = set.currentMaster();
-			former.cli("ACL", "SETUSER", "default", "-ping");
-			await().atMost(Duration.ofMinutes(1)).until(() -> set.currentMaster() != former);
-			former.cli("ACL", "SETUSER", "default", "+ping");
-		});
+		try (SentinelSet set = SentinelSet.start()) {
+			assertGuaranteesHold(set, Duration.ofSeconds(10), (servers) -> {
+				RedisServer former = servers.currentMaster();
+				former.cli("ACL", "SETUSER", "default", "-ping");
+				await().until(() -> servers.currentMaster() != former);
+				former.cli("ACL", "SETUSER", "default", "+ping");
+			});
+		}
 	}
 
-	private void assertGuaranteesHold(int replicas, Consumer<SentinelSet> failover) throws Exception {
-		try (SentinelSet set = SentinelSet.start(replicas)) {
-			set.delayDemotion();
-			List<String> properties = TestApplications.storeProperties(set.masterName(),
-					set.nodes().toArray(String[]::new));
-			FailoverLoad load = new FailoverLoad(properties);
-			try (load) {
-				await().until(load.start()::isWorking);
-				await().until(load.start()::isWorking);
-				for (int i = 0; i < FAILOVERS; i++) {
-					CompletableFuture<Void> replaced = CompletableFuture.runAsync(() -> failover.accept(set));
-					TestApplications.sleep(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1200)));
-					try (FailoverLoad.Instance newcomer = load.start()) {
-						TestApplications.await(replaced);
-						await().until(newcomer::isWorking);
-						set.awaitFailoverPossible();
-					}
+	private void assertGuaranteesHold(SentinelSet set, Duration ttl, Consumer<SentinelSet> failover) throws Exception {
+		set.delayDemotion();
+		FailoverLoad load = new FailoverLoad(
+				TestApplications.storeProperties(set.masterName(), set.nodes().toArray(String[]::new)), ttl);
+		List<Long> pauses = new ArrayList<>();
+		try (load) {
+			await().until(load.start()::isWorking);
+			await().until(load.start()::isWorking);
+			for (int i = 0; i < FAILOVERS; i++) {
+				load.takeLongestPauseMillis();
+				CompletableFuture<Void> replaced = CompletableFuture.runAsync(() -> failover.accept(set));
+				TestApplications.sleep(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1200)));
+				try (FailoverLoad.Instance newcomer = load.start()) {
+					TestApplications.await(replaced);
+					await().until(newcomer::isWorking);
+					load.awaitLongLocks();
+					set.awaitFailoverPossible();
 				}
+				pauses.add(load.takeLongestPauseMillis());
 			}
-			System.out.printf("%d failovers with %d replicas: %s%n", FAILOVERS, replicas, load);
-			assertThat(load.violations).isEmpty();
-			assertThat(load.executions).hasSizeGreaterThan(FAILOVERS);
 		}
+		System.out.printf("%d failovers: %s, pauses of %s ms%n", FAILOVERS, load, pauses);
+		assertThat(load.violations).isEmpty();
+		assertThat(load.executions).hasSizeGreaterThan(FAILOVERS);
 	}
 
 }

@@ -16,8 +16,6 @@ import io.dlock.testing.TestApplications;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -43,7 +41,8 @@ class SentinelFaultTests {
 		Lease lease = holder.lock("orders").acquire();
 		CompletableFuture<Lease> waiting = waiter.request("orders");
 		this.applications.awaitEvent("waiter", EventType.LISTENING, "orders");
-		await("replicated").until(() -> set.replicas().get(0).waiters("orders").startsWith("waiter"));
+		await("replicated")
+			.until(() -> set.replicas().stream().allMatch((replica) -> replica.waiters("orders").startsWith("waiter")));
 
 		RedisServer killed = set.killMaster();
 		await("failover").until(() -> set.currentMaster() != killed);
@@ -106,15 +105,13 @@ class SentinelFaultTests {
 	}
 
 	/** Until the former master has become a replica, it accepts writes that are lost. */
-	@ParameterizedTest
-	@ValueSource(strings = { "0", "1" })
-	void acquisitionsSucceedThroughoutPlannedFailover(String minReplicas) throws Exception {
+	@Test
+	void acquisitionsSucceedThroughoutPlannedFailover() throws Exception {
 		SentinelSet set = this.applications.sentinels();
 		TestApplication node = this.applications.start("node", set).awaitConnected();
-		Duration ttl = Duration.ofSeconds(4);
+		Duration ttl = Duration.ofSeconds(8);
 		Lease lease = node.lock("held", ttl).acquire();
 		RedisServer former = set.currentMaster();
-		former.cli("CONFIG", "SET", "min-replicas-to-write", minReplicas);
 		CompletableFuture<RedisServer> replaced = CompletableFuture.supplyAsync(set::replaceMaster);
 		while (!replaced.isDone() || (!replaced.isCompletedExceptionally() && isMaster(former))) {
 			node.lock("orders", ttl).tryAcquire(TTL).orElseThrow().close();

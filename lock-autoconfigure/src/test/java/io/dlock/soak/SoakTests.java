@@ -70,7 +70,7 @@ class SoakTests {
 	@Test
 	void lossesAreDetectedWhenMastersCrash() throws Exception {
 		this.applications.setLimits(LOSING_WRITES);
-		SentinelSet set = this.applications.use(SentinelSet.start(2));
+		SentinelSet set = this.applications.use(SentinelSet.start());
 		RandomFaults soak = new RandomFaults(this.applications, set::currentMaster, SoakTests::unsupportedFault,
 				TestApplications.storeProperties(set.masterName(), set.nodes().toArray(String[]::new)), SEED);
 		assertThat(soak.run(DURATION.dividedBy(2), List.of(Fault.MASTER_KILLED, Fault.MASTER_KILLED,
@@ -82,7 +82,7 @@ class SoakTests {
 	@Test
 	void invariantsHoldDuringPlannedFailovers() throws Exception {
 		this.applications.setLimits(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
-		SentinelSet set = this.applications.use(SentinelSet.start(2));
+		SentinelSet set = this.applications.use(SentinelSet.start());
 		set.delayDemotion();
 		RandomFaults soak = new RandomFaults(this.applications, set::currentMaster, (fault, duration) -> {
 			set.replaceMaster();

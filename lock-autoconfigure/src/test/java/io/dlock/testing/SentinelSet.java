@@ -8,14 +8,19 @@ import static org.awaitility.Awaitility.await;
 
 /**
  * A master, its replicas and three sentinels with a quorum of two, each in a separate
- * process. A master that is unresponsive for one second is replaced. The caller must
- * close the set.
+ * process. They are configured as in {@code docker-compose.yml}, which
+ * {@code SentinelSetTests} verifies. The caller must close the set.
  */
 public final class SentinelSet implements AutoCloseable {
 
-	private static final String MASTER_NAME = "mymaster";
+	static final int REPLICAS = 2;
 
-	private static final int SENTINELS = 3;
+	static final int SENTINELS = 3;
+
+	static final String SERVER_OPTIONS = "--appendonly yes --maxmemory-policy noeviction"
+			+ " --min-replicas-to-write 1 --min-replicas-max-lag 2 --repl-diskless-sync-delay 0";
+
+	private static final String MASTER_NAME = "mymaster";
 
 	private final List<RedisServer> servers = new ArrayList<>();
 
@@ -27,6 +32,11 @@ public final class SentinelSet implements AutoCloseable {
 	/**
 	 * Starts a set, and waits until its replicas are in sync and a failover is possible.
 	 */
+	public static SentinelSet start() {
+		return start(REPLICAS);
+	}
+
+	/** Starts a set that has the given number of replicas. */
 	public static SentinelSet start(int replicas) {
 		RedisServer.assumeInstalled();
 		SentinelSet set = new SentinelSet();
@@ -67,6 +77,11 @@ public final class SentinelSet implements AutoCloseable {
 	public List<RedisServer> replicas() {
 		RedisServer master = currentMaster();
 		return this.servers.stream().filter((server) -> server != master && server.isAlive()).toList();
+	}
+
+	/** Changes a setting on the master and all replicas. */
+	public void configure(String name, String value) {
+		this.servers.forEach((server) -> server.cli("CONFIG", "SET", name, value));
 	}
 
 	/** Kills the master without waiting for the failover. */
@@ -111,8 +126,7 @@ public final class SentinelSet implements AutoCloseable {
 
 	private void startServers(int replicas) {
 		for (int i = 0; i <= replicas; i++) {
-			List<String> arguments = new ArrayList<>(
-					List.of("--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "1"));
+			List<String> arguments = new ArrayList<>(List.of(SERVER_OPTIONS.split(" ")));
 			if (i > 0) {
 				arguments.addAll(List.of("--replicaof", "127.0.0.1", Integer.toString(this.servers.get(0).port())));
 			}
@@ -120,12 +134,18 @@ public final class SentinelSet implements AutoCloseable {
 		}
 	}
 
+	static String sentinelConfiguration(int masterPort) {
+		return """
+				sentinel monitor mymaster 127.0.0.1 %d 2
+				sentinel down-after-milliseconds mymaster 2000
+				sentinel failover-timeout mymaster 3000
+				sentinel parallel-syncs mymaster 1
+				""".formatted(masterPort);
+	}
+
 	private void startSentinels() {
 		for (int i = 0; i < SENTINELS; i++) {
-			RedisServer sentinel = RedisServer.startSentinel(
-					"sentinel monitor " + MASTER_NAME + " 127.0.0.1 " + this.servers.get(0).port() + " 2",
-					"sentinel down-after-milliseconds " + MASTER_NAME + " 1000",
-					"sentinel failover-timeout " + MASTER_NAME + " 5000");
+			RedisServer sentinel = RedisServer.startSentinel(sentinelConfiguration(this.servers.get(0).port()));
 			// By default sentinels need seconds to find the replicas and each other.
 			sentinel.cli("SENTINEL", "DEBUG", "info-period", "200", "publish-period", "200");
 			this.sentinels.add(sentinel);
@@ -146,9 +166,10 @@ public final class SentinelSet implements AutoCloseable {
 	/** Looks up the master each time, because the sentinels may elect another one. */
 	private boolean areReplicasInSync() {
 		RedisServer master = currentMaster();
-		return this.servers.stream()
-			.filter((server) -> server != master)
-			.allMatch((replica) -> replica.cli("INFO", "replication").contains("master_link_status:up"));
+		return master.cli("INFO", "replication").split("state=online", -1).length == this.servers.size()
+				&& this.servers.stream()
+					.filter((server) -> server != master)
+					.allMatch((replica) -> replica.cli("INFO", "replication").contains("master_link_status:up"));
 	}
 
 	private static boolean isReady(RedisServer sentinel, int replicas) {

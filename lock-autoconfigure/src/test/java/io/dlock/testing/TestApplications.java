@@ -131,7 +131,7 @@ public final class TestApplications implements AfterEachCallback {
 	}
 
 	public SentinelSet sentinels() {
-		return use(SentinelSet.start(1));
+		return use(SentinelSet.start());
 	}
 
 	public SentinelSet use(SentinelSet set) {

@@ -131,7 +131,7 @@ abstract class ConnectionSet implements AutoCloseable {
 			case ACQUIRE ->
 				Math.max(acquireNotBeforeNanos(keys[0]) - System.nanoTime(), this.gracePeriod.remainingNanos());
 			case DESCRIBE, REVOKE -> this.gracePeriod.remainingNanos();
-			case RELEASE, RENEW, PUBLISH -> 0;
+			case RELEASE, RENEW, RESTORE, PUBLISH -> 0;
 		};
 		return (delayNanos <= 0) ? send(script, keys, arguments) : sendAfter(delayNanos, script, keys, arguments);
 	}
@@ -148,12 +148,13 @@ abstract class ConnectionSet implements AutoCloseable {
 		if (grantId != null) {
 			this.delayedAcquisitions.put(grantId, signal);
 		}
-		this.timer.delayedExecutor(delayNanos).execute(() -> {
+		long headStartNanos = (grantId != null) ? acquireNotBeforeNanos(keys[0]) - System.nanoTime() : 0;
+		this.timer.delayedExecutor(headStartNanos).execute(() -> this.gracePeriod.whenOver(() -> {
 			signal.complete(null);
 			if (grantId != null) {
 				this.delayedAcquisitions.remove(grantId, signal);
 			}
-		});
+		}));
 		return signal.thenCompose((ignored) -> send(script, keys, arguments));
 	}
 
@@ -275,6 +276,14 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	final boolean isLost() {
 		return this.loss.isDone();
+	}
+
+	/** Blocks until a result is available, and fails early if this set is abandoned. */
+	final void await(CompletableFuture<?> result) {
+		CompletableFuture.anyOf(result, this.loss).join();
+		if (isLost()) {
+			throw new CompletionException(awaitLoss());
+		}
 	}
 
 	/** Blocks until this set is abandoned, and returns the reason. */

@@ -1,7 +1,9 @@
 package io.dlock.internal.store.redis;
 
 import java.time.Duration;
-import java.util.function.Supplier;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.function.Consumer;
 
 import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.StoreTimer;
@@ -18,8 +20,9 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * <p>
  * A {@link SentinelPoller} thread starts the move by calling
  * {@link #disconnectIfMasterReplaced()}. That wakes the thread of the
- * {@link RedisConnector}, which calls {@link #awaitMaster()}, connects, and calls
- * {@link #prepare} before the new connections are used.
+ * {@link RedisConnector}, which calls {@link #awaitMaster()} and connects. It calls
+ * {@link #prepare} before the new connections are used, and {@link #complete} once the
+ * holders have been told to renew their locks.
  */
 final class FailoverCoordinator {
 
@@ -35,28 +38,18 @@ final class FailoverCoordinator {
 
 	private final StoreTimer timer;
 
-	private final Supplier<@Nullable ConnectionSet> currentConnections;
+	/** The latest connections, which may have been lost. Null until the first connect. */
+	private volatile @Nullable Target target;
 
-	/**
-	 * The master of the most recently prepared connections. Before the first connection,
-	 * it is the first master that was selected, so that its successor gets a grace period
-	 * even if this instance never reached it.
-	 */
-	private volatile @Nullable MasterConfiguration master;
-
-	/**
-	 * The latest grace period, which continues after a reconnect to the same master.
-	 * Confined to the connector thread.
-	 */
-	private GracePeriod gracePeriod = GracePeriod.NONE;
+	/** Confined to the connector thread. */
+	private Phase phase = Phase.STARTING;
 
 	FailoverCoordinator(LettuceConnectionFactory factory, RedisStoreSettings settings, String instanceId,
-			StoreListener listener, StoreTimer timer, Supplier<@Nullable ConnectionSet> currentConnections) {
+			StoreListener listener, StoreTimer timer) {
 		this.recovery = new FailoverRecovery(settings.keys(), instanceId);
 		this.description = settings.description();
 		this.listener = listener;
 		this.timer = timer;
-		this.currentConnections = currentConnections;
 		this.monitor = new SentinelMonitor(factory, this::disconnectIfMasterReplaced);
 	}
 
@@ -66,26 +59,21 @@ final class FailoverCoordinator {
 
 	void stop(Duration timeout) throws InterruptedException {
 		this.monitor.stop(timeout);
+		disconnectIfMasterReplaced(); // Ends a wait in prepare().
 	}
 
-	/** Abandons the current connections if the sentinels have replaced their server. */
-	void disconnectIfMasterReplaced() {
-		// The connector thread writes these two values in the opposite order, so new
-		// connections are never mistaken for those to the former master.
-		ConnectionSet connections = this.currentConnections.get();
-		MasterConfiguration connected = this.master;
-		if (connections != null && connected != null && !this.monitor.isMaster(connected)) {
-			connections.abandon("the sentinels replaced the master at " + connected.address());
+	/** Abandons the latest connections if their server is no longer the master. */
+	private void disconnectIfMasterReplaced() {
+		Target latest = this.target;
+		if (latest != null && !this.monitor.isMaster(latest.master())) {
+			latest.connections().abandon("the sentinels replaced the master at " + latest.master().address());
 		}
 	}
 
 	/** Waits until the sentinels report a master, and returns it. */
 	MasterConfiguration awaitMaster() throws InterruptedException {
-		MasterConfiguration selected = this.monitor.awaitMaster();
-		if (this.master == null) {
-			this.master = selected;
-		}
-		return selected;
+		this.recovery.suspendPruning();
+		return this.monitor.awaitMaster();
 	}
 
 	RedisURI uri(MasterConfiguration selected) {
@@ -93,30 +81,85 @@ final class FailoverCoordinator {
 	}
 
 	/**
-	 * Prepares new connections for use. After a failover, this replays recent writes,
-	 * starts the grace period and schedules the cleanup.
+	 * Prepares new connections for use. After a failover, this waits until the master
+	 * accepts writes, replays the recent ones, and starts the grace period.
+	 * @param onNotReady receives the error of a master that has too few replicas
 	 */
-	void prepare(MasterConfiguration selected, ConnectionSet connections) {
-		if (hasFailedOverTo(selected)) {
-			this.recovery.replayWrites(connections);
-			this.gracePeriod = GracePeriod.startingNow();
-			this.timer.delayedExecutor(GracePeriod.LENGTH.toNanos()).execute(() -> cleanUp(connections));
+	void prepare(MasterConfiguration selected, ConnectionSet connections, Consumer<Throwable> onNotReady) {
+		Target former = this.target;
+		this.target = new Target(selected, connections);
+		disconnectIfMasterReplaced(); // The sentinels may have done so while connecting.
+		if (this.phase != Phase.STARTING && former != null && isFailover(former.master(), selected)) {
+			this.phase = Phase.RESTORING;
 			logger.info("Following the Sentinel failover of {} to the master at {}", this.description,
 					selected.address());
 		}
-		connections.setGracePeriod(this.gracePeriod);
-		this.master = selected;
+		if (this.phase == Phase.STARTING) {
+			awaitWritable(connections, onNotReady);
+			awaitEnd(new GracePeriod(GracePeriod.LENGTH), connections);
+			this.phase = Phase.RUNNING;
+		}
+		else if (this.phase == Phase.RESTORING) {
+			awaitWritable(connections, onNotReady);
+			this.recovery.replayWrites(connections);
+			connections.setGracePeriod(new GracePeriod(GracePeriod.LENGTH));
+		}
 	}
 
 	/** The same address with a greater epoch means a failover followed by a failback. */
-	private boolean hasFailedOverTo(MasterConfiguration selected) {
-		MasterConfiguration former = this.master;
-		return former != null && (!former.hasSameAddress(selected) || selected.epoch() > former.epoch());
+	private static boolean isFailover(MasterConfiguration former, MasterConfiguration selected) {
+		return !former.hasSameAddress(selected) || selected.epoch() > former.epoch();
 	}
 
-	private void cleanUp(ConnectionSet connections) {
-		this.recovery.replayRevocations(connections);
-		this.recovery.reportOwnLocks(connections, this.listener);
+	/**
+	 * After a failover, waits for the end of the grace period and cleans up. If this
+	 * fails, the next connections repeat the replay and the whole grace period.
+	 */
+	void complete(ConnectionSet connections) {
+		if (this.phase == Phase.RESTORING) {
+			awaitEnd(connections.gracePeriod(), connections);
+			this.phase = Phase.RUNNING;
+			this.recovery.replayRevocations(connections);
+			this.recovery.reportOwnLocks(connections, this.listener);
+		}
+		this.recovery.resumePruning();
+	}
+
+	/**
+	 * Waits until the master has the replicas that {@code min-replicas-to-write} demands.
+	 * The connections stay open meanwhile, so that all instances become ready within one
+	 * step, however long they need to connect. Any other error fails the attempt.
+	 */
+	private void awaitWritable(ConnectionSet connections, Consumer<Throwable> onNotReady) {
+		while (true) {
+			try {
+				connections.await(this.recovery.testWrite(connections));
+				return;
+			}
+			catch (CompletionException ex) {
+				Throwable cause = RedisErrors.translate(ex);
+				if (!RedisErrors.hasErrorCode(cause, "NOREPLICAS")) {
+					throw ex;
+				}
+				onNotReady.accept(cause);
+				connections.await(nextStep());
+			}
+		}
+	}
+
+	private void awaitEnd(GracePeriod gracePeriod, ConnectionSet connections) {
+		while (gracePeriod.isActive()) {
+			CompletableFuture<Void> step = nextStep();
+			connections.await(this.recovery.testWrite(connections));
+			connections.await(step);
+			gracePeriod.advance();
+		}
+	}
+
+	private CompletableFuture<Void> nextStep() {
+		CompletableFuture<Void> step = new CompletableFuture<>();
+		this.timer.delayedExecutor(GracePeriod.STEP.toNanos()).execute(() -> step.complete(null));
+		return step;
 	}
 
 	/** Records that the given master was unreachable or rejected writes. */
@@ -126,6 +169,24 @@ final class FailoverCoordinator {
 
 	FailoverRecovery recovery() {
 		return this.recovery;
+	}
+
+	private record Target(MasterConfiguration master, ConnectionSet connections) {
+	}
+
+	private enum Phase {
+
+		/**
+		 * The instance has never been connected. It cannot know whether other instances
+		 * are restoring their locks, so it observes a grace period before it connects.
+		 */
+		STARTING,
+
+		/** The master has been replaced, and no grace period has been completed since. */
+		RESTORING,
+
+		RUNNING
+
 	}
 
 }

@@ -1,6 +1,7 @@
 package io.dlock.internal.store.redis;
 
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -15,7 +16,11 @@ import java.util.concurrent.TimeUnit;
  * may already have granted such a lock to the next waiter, whose renewal would be
  * rejected if the new master issued a greater token.
  * </ul>
- * This class is immutable.
+ * Holders can restore nothing while the master stalls or rejects writes, so the period is
+ * not measured with a clock. It advances by one {@link #STEP} for each test write that
+ * the master accepts.
+ * <p>
+ * Only the connector thread advances a grace period. Any thread may read it.
  */
 final class GracePeriod {
 
@@ -25,8 +30,11 @@ final class GracePeriod {
 	 */
 	static final Duration LENGTH = Duration.ofSeconds(1);
 
-	/** The grace period of an instance that has not seen a failover. */
-	static final GracePeriod NONE = new GracePeriod(false, 0);
+	/** The minimum time between two test writes. */
+	static final Duration STEP = Duration.ofMillis(100);
+
+	/** The grace period of connections that do not follow a failover. */
+	static final GracePeriod NONE = new GracePeriod(Duration.ZERO);
 
 	/**
 	 * Retained locks become free this long before the grace period ends, so that the
@@ -34,25 +42,37 @@ final class GracePeriod {
 	 */
 	private static final long HANDOVER_LEAD_MILLIS = 150;
 
-	private final boolean started;
+	private final CompletableFuture<Void> end = new CompletableFuture<>();
 
-	private final long endNanos;
+	private volatile long remainingNanos;
 
-	private GracePeriod(boolean started, long endNanos) {
-		this.started = started;
-		this.endNanos = endNanos;
+	GracePeriod(Duration length) {
+		setRemainingNanos(length.toNanos());
 	}
 
-	static GracePeriod startingNow() {
-		return new GracePeriod(true, System.nanoTime() + LENGTH.toNanos());
+	void advance() {
+		setRemainingNanos(Math.max(0, this.remainingNanos - STEP.toNanos()));
+	}
+
+	private void setRemainingNanos(long remainingNanos) {
+		this.remainingNanos = remainingNanos;
+		if (remainingNanos == 0) {
+			this.end.complete(null);
+		}
 	}
 
 	boolean isActive() {
 		return remainingNanos() > 0;
 	}
 
+	/** Returns how long the period lasts if the master responds promptly. */
 	long remainingNanos() {
-		return this.started ? Math.max(0, this.endNanos - System.nanoTime()) : 0;
+		return this.remainingNanos;
+	}
+
+	/** Runs an action when the period is over, or never if its connections are lost. */
+	void whenOver(Runnable action) {
+		CompletableFuture<Void> unused = this.end.thenRun(action);
 	}
 
 	/** Returns how long a lock that is released now must be retained; usually 0. */

@@ -23,7 +23,7 @@ import org.springframework.data.redis.core.script.DigestUtils;
  */
 enum LockScript {
 
-	ACQUIRE, RELEASE, RENEW, REVOKE, DESCRIBE, PUBLISH;
+	ACQUIRE, RELEASE, RENEW, RESTORE, REVOKE, DESCRIBE, PUBLISH;
 
 	private static final String INCLUDE_DIRECTIVE = "--#include ";
 

@@ -167,6 +167,11 @@ final class MasterSelector {
 		return freshReports(now).isEmpty() ? null : this.master;
 	}
 
+	/** Returns the number of sentinels that have ever reported a master. */
+	int reportCount() {
+		return this.reports.size();
+	}
+
 	/** Returns whether the given server is the selected master. */
 	boolean isSelected(MasterConfiguration server) {
 		return this.master != null && this.master.hasSameAddress(server);

@@ -95,8 +95,7 @@ final class RedisConnector {
 		this.listener = listener;
 		this.addressHint = settings.addressHint().get();
 		this.failover = factory.isRedisSentinelAware()
-				? new FailoverCoordinator(factory, settings, instanceId, listener, this.timer, () -> this.current)
-				: null;
+				? new FailoverCoordinator(factory, settings, instanceId, listener, this.timer) : null;
 	}
 
 	void start() {
@@ -178,10 +177,7 @@ final class RedisConnector {
 			while (true) {
 				long startedAt = System.nanoTime();
 				Throwable cause = (this.failover != null) ? serveSentinelMaster(this.failover) : serve(null);
-				this.failure = cause;
-				if (!isStopped()) {
-					this.listener.disconnected(cause);
-				}
+				reportFailure(cause);
 				intervalMillis = RedisErrors.isAccessDenied(cause)
 						? Math.min(2 * intervalMillis, MAX_RETRY_INTERVAL.toMillis()) : baseMillis;
 				// Jitter prevents a periodic fault from hitting every attempt.
@@ -194,6 +190,13 @@ final class RedisConnector {
 		}
 		finally {
 			this.timer.close();
+		}
+	}
+
+	private void reportFailure(Throwable cause) {
+		this.failure = cause;
+		if (!isStopped()) {
+			this.listener.disconnected(cause);
 		}
 	}
 
@@ -234,21 +237,20 @@ final class RedisConnector {
 		try (ConnectionSet connections = openWithTimeout(master)) {
 			subscribe(connections);
 			if (this.failover != null && master != null) {
-				this.failover.prepare(master, connections);
+				this.failover.prepare(master, connections, this::reportFailure);
 			}
 			long connectedAt = System.nanoTime();
 			giveRenewalsHeadStart(connections, connectedAt);
 			this.current = connections;
-			if (this.failover != null) {
-				// The sentinels may have replaced the master while connecting.
-				this.failover.disconnectIfMasterReplaced();
-			}
 			this.failure = null;
 			if (isStopped()) {
 				return new RedisConnectionException("the store was stopped");
 			}
 			warnIfPolling(connections);
 			this.listener.connected();
+			if (this.failover != null) {
+				this.failover.complete(connections);
+			}
 			Throwable cause = connections.awaitLoss();
 			this.lastConnectionStable = System.nanoTime() - connectedAt > MIN_STABLE_LIFETIME.toNanos();
 			return cause;

@@ -5,8 +5,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Collectors;
@@ -15,6 +18,8 @@ import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisCredentialsProvider;
 import io.lettuce.core.RedisURI;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 import org.springframework.data.redis.connection.RedisNode;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
@@ -32,6 +37,11 @@ import org.springframework.data.redis.connection.lettuce.RedisCredentialsProvide
  */
 final class SentinelMonitor {
 
+	private static final Logger logger = LoggerFactory.getLogger(SentinelMonitor.class);
+
+	/** How long a starting instance waits for sentinels that have not responded yet. */
+	private static final Duration STARTUP_TIMEOUT = Duration.ofSeconds(1);
+
 	private final LettuceConnectionFactory factory;
 
 	private final RedisCredentialsProvider masterCredentials;
@@ -39,6 +49,11 @@ final class SentinelMonitor {
 	private final Runnable onMasterChange;
 
 	private final List<SentinelPoller> pollers = new ArrayList<>();
+
+	/** The sentinels whose current outage has been logged. */
+	private final Set<String> loggedOutages = ConcurrentHashMap.newKeySet();
+
+	private final AtomicBoolean unlistedSentinelsLogged = new AtomicBoolean();
 
 	/** Guards the remaining fields. */
 	private final ReentrantLock lock = new ReentrantLock();
@@ -75,7 +90,8 @@ final class SentinelMonitor {
 					sentinelCredentials);
 			String sentinel = node.asString();
 			this.pollers.add(new SentinelPoller(() -> (RedisClient) factory.getRequiredNativeClient(), uri, masterName,
-					(master) -> handleReport(sentinel, master), (failure) -> handleFailure(sentinel, failure)));
+					(master) -> handleReport(sentinel, master), (failure) -> handleFailure(sentinel, failure),
+					this::warnOfUnlistedSentinels));
 		}
 	}
 
@@ -117,23 +133,43 @@ final class SentinelMonitor {
 		if (masterChanged) {
 			this.onMasterChange.run();
 		}
+		if (this.loggedOutages.remove(sentinel)) {
+			logger.info("Sentinel {} is available again", sentinel);
+		}
 	}
 
 	private void handleFailure(String sentinel, Throwable failure) {
+		boolean unavailable;
 		this.lock.lock();
 		try {
-			this.failures.put(sentinel, failure);
+			// The first failure may be a closed connection that can be reopened.
+			unavailable = this.failures.put(sentinel, failure) != null && !this.stopped;
 			this.changed.signalAll();
 		}
 		finally {
 			this.lock.unlock();
 		}
+		if (unavailable && this.loggedOutages.add(sentinel)) {
+			logger.warn(
+					"Sentinel {} is unavailable ({}). Retrying; {} of {} sentinels remain, and without any, "
+							+ "this instance can neither follow a failover nor reconnect to the master",
+					sentinel, RedisErrors.translateReconnectFailure(failure).getMessage(),
+					this.pollers.size() - this.loggedOutages.size(), this.pollers.size());
+		}
+	}
+
+	private void warnOfUnlistedSentinels(int sentinels) {
+		if (sentinels > this.pollers.size() && this.unlistedSentinelsLogged.compareAndSet(false, true)) {
+			logger.warn("{} sentinels monitor the master, but this instance polls only {}, so it can miss a failover "
+					+ "and grant a lock twice. List each sentinel by its own address, not that of a load balancer, in "
+					+ "dlock.sentinel.nodes or spring.data.redis.sentinel.nodes. If the count includes sentinels "
+					+ "that no longer exist, run SENTINEL RESET", sentinels, this.pollers.size());
+		}
 	}
 
 	/**
 	 * Waits until a sentinel responds, and returns the master. At startup, this also
-	 * waits for the length of a {@link GracePeriod}, because a starting instance cannot
-	 * know whether the master has just been promoted.
+	 * waits for the other sentinels, because the first one may be lagging.
 	 * @throws RedisConnectionException if all sentinels have failed
 	 */
 	MasterConfiguration awaitMaster() throws InterruptedException {
@@ -144,7 +180,8 @@ final class SentinelMonitor {
 				if (this.failures.size() == this.pollers.size()) {
 					throw noSentinelAvailable();
 				}
-				if (!this.settled && this.selector.isSettled(GracePeriod.LENGTH, now)) {
+				boolean allReported = this.selector.reportCount() == this.pollers.size();
+				if (!this.settled && this.selector.isSettled(allReported ? Duration.ZERO : STARTUP_TIMEOUT, now)) {
 					this.settled = true;
 					this.selector.commit();
 				}
@@ -168,11 +205,11 @@ final class SentinelMonitor {
 			.collect(Collectors.joining("; ", "no sentinel reported the master (", ")")));
 	}
 
-	/** Returns whether the given server is still the master. */
+	/** Returns whether the given server is still the master of a running store. */
 	boolean isMaster(MasterConfiguration server) {
 		this.lock.lock();
 		try {
-			return this.selector.isSelected(server);
+			return !this.stopped && this.selector.isSelected(server);
 		}
 		finally {
 			this.lock.unlock();

@@ -2,12 +2,14 @@ package io.dlock.internal.store.redis;
 
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 
 import io.dlock.internal.store.StoreTimer;
@@ -52,6 +54,9 @@ final class SentinelPoller {
 
 	private final Consumer<Throwable> onFailure;
 
+	/** Receives the number of sentinels that this one knows of, including itself. */
+	private final IntConsumer onSentinelCount;
+
 	private final Thread thread = StoreTimer.newThread("dlock-sentinel", this::run);
 
 	private volatile boolean stopped;
@@ -60,12 +65,13 @@ final class SentinelPoller {
 	private volatile Future<Void> closed = CompletableFuture.completedFuture(null);
 
 	SentinelPoller(Supplier<RedisClient> client, RedisURI sentinel, String masterName,
-			Consumer<MasterConfiguration> onReport, Consumer<Throwable> onFailure) {
+			Consumer<MasterConfiguration> onReport, Consumer<Throwable> onFailure, IntConsumer onSentinelCount) {
 		this.client = client;
 		this.sentinel = sentinel;
 		this.masterName = masterName;
 		this.onReport = onReport;
 		this.onFailure = onFailure;
+		this.onSentinelCount = onSentinelCount;
 	}
 
 	void start() {
@@ -172,7 +178,9 @@ final class SentinelPoller {
 	private long readEpoch(RedisSentinelAsyncCommands<String, String> commands)
 			throws ExecutionException, InterruptedException {
 		try {
-			String epoch = await(commands.master(this.masterName), this.sentinel.getTimeout()).get("config-epoch");
+			Map<String, String> state = await(commands.master(this.masterName), this.sentinel.getTimeout());
+			this.onSentinelCount.accept(1 + Integer.parseInt(state.getOrDefault("num-other-sentinels", "0")));
+			String epoch = state.get("config-epoch");
 			return (epoch != null) ? Long.parseLong(epoch) : MasterConfiguration.UNKNOWN_EPOCH;
 		}
 		catch (ExecutionException ex) {

@@ -24,20 +24,22 @@
  * prefers the greatest configuration epoch.
  * <li><b>Switch.</b> {@code FailoverCoordinator} abandons the connections to the former
  * master, and {@code RedisConnector} connects to the new one.
- * <li><b>Restore.</b> {@code FailoverRecovery} first replays the recent writes that no
- * renewal covers, such as the state of a job. The new connection is then reported to
+ * <li><b>Restore.</b> Once the new master accepts writes, which takes seconds if it must
+ * wait for a replica, {@code FailoverRecovery} replays the recent writes that no renewal
+ * covers, such as the state of a job. The new connection is then reported to
  * {@code RegistrySession}, which renews all held locks, and {@code renew.lua} recreates
  * any grant that the new master lacks.
  * <li><b>Wait.</b> For a {@code GracePeriod} of one second after the replay, the instance
  * renews locks but neither acquires them nor hands them over. This gives all other
- * instances time to switch and to restore their locks.
+ * instances time to switch and to restore their locks. The period counts only while the
+ * master accepts writes, and starts over if it rejects one.
  * <li><b>Clean up.</b> When the grace period ends, {@code FailoverRecovery} repeats the
  * revocations and releases that only the former master received. Waiters rejoin the
  * queues with their next request.
  * </ol>
  * <p>
- * Mutual exclusion thus depends on every holder switching within the grace period of the
- * fastest instance. If a holder switches later and the new master lacks its grant, the
+ * Mutual exclusion thus depends on every holder connecting within the grace period of the
+ * fastest instance. If a holder connects later and the new master lacks its grant, the
  * lock can be granted again. The new grant has a greater fencing token, and the late
  * holder's renewal reports the loss.
  */

@@ -7,7 +7,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
 
 import io.dlock.internal.store.AcquireResult;
+import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore;
+import io.dlock.internal.store.LockStore.AcquireRequest;
 import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.RecordingListener;
 import io.dlock.internal.store.RenewResult;
@@ -204,16 +206,175 @@ class MasterSwitchTests extends RedisTestSupport {
 		assertThat(Duration.ofNanos(System.nanoTime() - announcedAt)).isGreaterThanOrEqualTo(GracePeriod.LENGTH);
 	}
 
+	@Test
+	@Tag("slow")
+	void gracePeriodAndReplayWaitUntilMasterHasEnoughReplicas() {
+		StoreClient client = connect("a");
+		client.tryAcquireWithMetadata("job", 1, 0, "running");
+		requireReplicas(1);
+		announceFailover(0, 1, 2);
+		await().during(GracePeriod.LENGTH).until(() -> this.promoted.cli("PUBSUB", "CHANNELS").contains("dlock"));
+		assertGracePeriodFollows(() -> requireReplicas(0), client.store());
+		assertThat(client.describe("job").metadata().get("state")).endsWith("running");
+	}
+
+	@Test
+	@Tag("slow")
+	void gracePeriodWaitsUntilMasterIsNoLongerReadOnly() {
+		StoreClient client = connect("a");
+		this.promoted.cli("REPLICAOF", "127.0.0.1", Integer.toString(RedisServer.freePort()));
+		announceFailover(0, 1, 2);
+		await().during(GracePeriod.LENGTH).until(() -> !this.server.cli("PUBSUB", "CHANNELS").contains("dlock"));
+		assertGracePeriodFollows(() -> this.promoted.cli("REPLICAOF", "NO", "ONE"), client.store());
+	}
+
+	@Test
+	@Tag("slow")
+	void gracePeriodStartsOverWhenMasterRejectsWritesAgain() {
+		StoreClient client = connect("a");
+		announceFailover(0, 1, 2);
+		awaitSwitch(client);
+		requireReplicas(1);
+		await().pollDelay(GracePeriod.LENGTH).until(() -> true);
+		assertGracePeriodFollows(() -> requireReplicas(0), client.store());
+	}
+
+	/** An instance that is still connecting cannot restore its locks during the stall. */
+	@Test
+	@Tag("slow")
+	void gracePeriodDoesNotAdvanceWhileMasterStalls() {
+		StoreClient client = connect("a");
+		announceFailover(0, 1, 2);
+		awaitSwitch(client);
+		long pausedAt = System.nanoTime();
+		this.promoted.cli("CLIENT", "PAUSE", "800", "WRITE");
+		awaitGrant(client.store());
+		assertThat(Duration.ofNanos(System.nanoTime() - pausedAt)).isGreaterThan(Duration.ofMillis(1200));
+	}
+
+	@Test
+	@Tag("slow")
+	void startingInstanceObservesGracePeriodOnceMasterAcceptsWrites() {
+		requireReplicas(1);
+		announceFailover(0, 1, 2);
+		LockStore store = sentinelStore();
+		store.start("a", new RecordingListener());
+		await().untilAsserted(() -> assertThat(store.acquire(request())).failsWithin(TEN_SECONDS)
+			.withThrowableThat()
+			.withMessageContaining("NOREPLICAS"));
+		assertGracePeriodFollows(() -> requireReplicas(0), store);
+	}
+
+	@Test
+	@Tag("slow")
+	void masterThatIsOutOfMemoryIsReadyAndRestoresEverything() {
+		StoreClient client = connect("a");
+		RenewRequest held = client.renewal(KEY, 1, client.acquire(KEY, 1, LONG_TTL), LONG_TTL);
+		client.tryAcquireWithMetadata("job", 2, 0, "running");
+		client.acquire("kept", 3, LONG_TTL);
+		client.releaseWithRetention("kept", 3, LONG_TTL);
+		this.promoted.cli("CONFIG", "SET", "maxmemory", "1");
+		announceFailover(0, 1, 2);
+		awaitSwitch(client);
+		assertThat(client.renew(held)).isEqualTo(new RenewResult.Renewed());
+		assertThat(client.describe("job").metadata().get("state")).endsWith("running");
+		assertThat(this.promoted.lock("kept")).startsWith("a:0 ");
+	}
+
+	@Test
+	@Tag("slow")
+	@ExtendWith(OutputCaptureExtension.class)
+	void replayThatIsRejectedForOneKeyIsLoggedAndSkipped(CapturedOutput output) {
+		StoreClient client = connect("a");
+		client.tryAcquireWithMetadata("job", 1, 0, "running");
+		this.promoted.cli("SET", "dlock:{job}:job", "foreign");
+		announceFailover(0, 1, 2);
+		awaitSwitch(client);
+		assertThat(output).containsOnlyOnce("Failed to restore").contains("WRONGTYPE");
+	}
+
+	@Test
+	@Tag("slow")
+	void instanceThatWaitsForReplicasFollowsNextFailover() {
+		StoreClient client = connect("a");
+		requireReplicas(1);
+		announceFailover(0, 1, 2);
+		await().until(() -> this.promoted.cli("PUBSUB", "CHANNELS").contains("dlock"));
+		try (RedisServer next = startSentinel(this.server, 3)) {
+			assertGracePeriodFollows(() -> {
+				this.sentinels.get(0).routeTo(next);
+				this.sentinels.get(0).cut();
+			}, client.store());
+			assertThat(this.server.hasLock(KEY)).isTrue();
+		}
+	}
+
+	@Test
+	@Tag("slow")
+	@ExtendWith(OutputCaptureExtension.class)
+	void unavailableSentinelIsLoggedOnceAndAgainWhenItIsBack(CapturedOutput output) {
+		announceFailover(2);
+		StoreClient client = connect("a");
+		String sentinel = "Sentinel 127.0.0.1:" + this.sentinels.get(2).port();
+		this.upToDate.kill();
+		await().until(() -> output.getOut().contains(sentinel + " is unavailable"));
+		assertUndisturbed(client);
+		this.upToDate.restart();
+		await().until(() -> output.getOut().contains(sentinel + " is available again"));
+		assertThat(output).containsOnlyOnce(" is unavailable")
+			.containsOnlyOnce(" is available again")
+			.contains("2 of 3 sentinels remain");
+	}
+
+	@Test
+	@Tag("slow")
+	@ExtendWith(OutputCaptureExtension.class)
+	void unlistedSentinelsAreLoggedOnce(CapturedOutput output) {
+		announceSentinel("a", 1);
+		announceSentinel("b", 1);
+		StoreClient client = connect("a");
+		assertThat(output).doesNotContain("sentinels monitor the master");
+		announceSentinel("c", 1);
+		await().until(() -> output.getOut().contains("4 sentinels monitor the master, but this instance polls only 3"));
+		assertUndisturbed(client);
+		assertThat(output).containsOnlyOnce("sentinels monitor the master");
+	}
+
 	/** As after a failover and a failback that this sentinel learns of in one step. */
 	@Test
 	@Tag("slow")
 	void greaterEpochIsNoticedWhenSentinelKeepsItsAddress() {
 		announceFailover(2);
 		StoreClient client = connect("a");
-		this.lagging.cli("PUBLISH", "__sentinel__:hello", "127.0.0.1,%d,%s,3,mymaster,127.0.0.1,%d,3"
-			.formatted(RedisServer.freePort(), "f".repeat(40), this.server.port()));
+		announceSentinel("f", 3);
 		await().untilAsserted(
 				() -> assertThat(this.server.cli("PUBSUB", "CHANNELS")).contains("dlock:grants:" + client.id()));
+	}
+
+	/** Sends the lagging sentinel the hello message of another sentinel. */
+	private void announceSentinel(String id, int epoch) {
+		this.lagging.cli("PUBLISH", "__sentinel__:hello", "127.0.0.1,%d,%s,%d,mymaster,127.0.0.1,%d,%d"
+			.formatted(RedisServer.freePort(), id.repeat(40), epoch, this.server.port(), epoch));
+	}
+
+	private void requireReplicas(int replicas) {
+		this.promoted.cli("CONFIG", "SET", "min-replicas-to-write", Integer.toString(replicas));
+	}
+
+	private static void assertGracePeriodFollows(Runnable makeReady, LockStore store) {
+		long readyAt = System.nanoTime();
+		makeReady.run();
+		awaitGrant(store);
+		assertThat(Duration.ofNanos(System.nanoTime() - readyAt)).isGreaterThanOrEqualTo(GracePeriod.LENGTH);
+	}
+
+	private static void awaitGrant(LockStore store) {
+		await().ignoreExceptions()
+			.until(() -> store.acquire(request()).toCompletableFuture().get() instanceof AcquireResult.Granted);
+	}
+
+	private static AcquireRequest request() {
+		return new AcquireRequest(new GrantId(KEY, "a", 100), LONG_TTL, 0, null, null);
 	}
 
 	private StoreClient connect(String id) {

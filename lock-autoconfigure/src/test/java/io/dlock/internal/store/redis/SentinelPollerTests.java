@@ -44,6 +44,7 @@ class SentinelPollerTests {
 			CompletableFuture<MasterConfiguration> report = new CompletableFuture<>();
 			SentinelPoller poller = new SentinelPoller(() -> client, RedisURI.create(sentinel.host(), sentinel.port()),
 					"mymaster", report::complete, (failure) -> {
+					}, (sentinels) -> {
 					});
 			poller.start();
 			await().until(report::isDone);
