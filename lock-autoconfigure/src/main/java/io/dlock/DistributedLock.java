@@ -10,7 +10,9 @@ import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A lock that provides mutual exclusion across all instances of an application.
+ * A lock across all instances of an application. It provides mutual exclusion, unless it
+ * is a {@linkplain LockRegistry#obtainSemaphore semaphore} or a
+ * {@linkplain DistributedReadWriteLock read lock}.
  *
  * <h2>Ownership</h2>
  * <p>
@@ -35,6 +37,20 @@ import org.jspecify.annotations.Nullable;
  * others of its instance can therefore be overtaken by an instance that arrived later. An
  * attempt that does not wait never overtakes a waiter.
  *
+ * <h2>Semaphores and read locks</h2>
+ * <p>
+ * These locks admit several holders, each with a separate lease. Where this documentation
+ * calls a lock <em>free</em>, it means that the lock can admit the caller, and otherwise
+ * the lock is <em>held</em>.
+ * <p>
+ * A thread that owns a permit or a read lock reacquires it without waiting, even if
+ * others are waiting. Only the asynchronous methods of a semaphore always take another
+ * permit, because one permit could otherwise cover any amount of concurrent work. If the
+ * thread requests the same key in another way, for example exclusively, every method that
+ * acquires the lock throws an {@link IllegalStateException}, because the thread could
+ * wait for itself. A thread that owns the exclusive lock can acquire the read lock or a
+ * permit, and keeps the exclusive lock until its last release.
+ *
  * <h2>Renewal and loss</h2>
  * <p>
  * A held lock is renewed in the background. If it cannot be renewed in time, because of a
@@ -55,7 +71,7 @@ import org.jspecify.annotations.Nullable;
  * until that transaction commits or rolls back, even if it is released earlier. If the
  * lease has been lost by the time of the commit, the transaction is rolled back with a
  * {@link StaleLockException}. Use {@link LockOptions#withUntilCommit(boolean)} to opt
- * out.
+ * out. Read locks follow the same rules, but permits never join a transaction.
  * <p>
  * That check is local, so a process can still pause between the check and the commit.
  * <em>Fencing</em> closes this gap by verifying the lease within the transaction. It is
@@ -75,8 +91,9 @@ import org.jspecify.annotations.Nullable;
  * retries cannot fix is thrown immediately. If the application context is stopped or
  * closed, the methods throw {@link LockRegistryClosedException}.
  * <p>
- * Implementations are thread-safe. Two locks are equal if they have the same key and
- * belong to the same registry.
+ * Implementations are thread-safe. Two locks are equal if they have the same key, belong
+ * to the same registry, and are both exclusive, both read locks, or semaphores with the
+ * same number of permits.
  *
  * @since 0.1.0
  * @see LockRegistry#obtain(String)
@@ -214,7 +231,8 @@ public interface DistributedLock extends Lock {
 	/**
 	 * Non-blocking variant of {@link #acquire()}. The future completes on one of dlock's
 	 * event threads, where dependent stages may block. The lease does not join the
-	 * caller's transaction unless it is used or released within that transaction.
+	 * caller's transaction unless it is used or released within that transaction. On a
+	 * semaphore, this method takes another permit even if the current thread owns one.
 	 * <p>
 	 * Cancelling the returned future ends the wait. If it is too late to cancel, the
 	 * caller must release the lease: <pre>

@@ -7,9 +7,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The ownership of a {@link DistributedLock}. A lease is renewed in the background, and
- * remains valid until it is either {@linkplain #close() released} or
- * {@linkplain LossReason lost}. <pre>
+ * The ownership of a {@link DistributedLock}: of an exclusive lock, a read lock or one
+ * permit of a semaphore. A lease is renewed in the background, and remains valid until it
+ * is either {@linkplain #close() released} or {@linkplain LossReason lost}. <pre>
  * try (Lease lease = locks.obtain("export").acquire()) {
  *     storage.write(report, lease.fencingToken());
  * }
@@ -41,6 +41,12 @@ public interface Lease extends AutoCloseable {
 	 * earlier lease of the same lock. Tokens are not consecutive. A resource that stores
 	 * the greatest token it has seen, and rejects smaller ones, is protected from holders
 	 * that have lost the lock without noticing.
+	 * <p>
+	 * Permits and read locks are the exception: all leases of a {@linkplain LockHolder
+	 * group} have the same token, which is greater than those before the group and
+	 * smaller than those after it. Such a resource therefore accepts concurrent holders,
+	 * and rejects one that has lost its lease only after a later writer or group has
+	 * written.
 	 * @return the fencing token
 	 * @see #reportStaleToken(long)
 	 */
@@ -70,8 +76,8 @@ public interface Lease extends AutoCloseable {
 	/**
 	 * Runs a callback on the current thread under this lease. During the call, the thread
 	 * owns the lock: it can reacquire the lock without waiting, and its transactions are
-	 * rolled back instead of committed if the lease has been lost. The lease remains open
-	 * afterwards.
+	 * rolled back instead of committed if the lease has been lost, unless the lease is a
+	 * permit. The lease remains open afterwards.
 	 * @param <T> the result type
 	 * @param <E> the exception type of the callback
 	 * @param work the callback
@@ -106,7 +112,7 @@ public interface Lease extends AutoCloseable {
 	 * Reports that this lease's fencing token is stale, because a resource has seen a
 	 * greater one and rejected it. The lease is lost with {@link LossReason#TAKEN_OVER},
 	 * and later leases of this instance receive tokens that are greater than the reported
-	 * one.
+	 * one, unless they join a {@linkplain LockHolder group} that still exists.
 	 * @param greaterToken the greater token that the resource has seen, not the token of
 	 * this lease
 	 * @throws IllegalArgumentException if the token is too large to have been issued by
@@ -121,8 +127,8 @@ public interface Lease extends AutoCloseable {
 	 * lost.
 	 * <p>
 	 * If the lease was acquired or is closed inside a transaction, the lock is held until
-	 * that transaction completes. A lock that was acquired reentrantly is held until all
-	 * of its holds have been released.
+	 * that transaction completes, unless the lease is a permit. A lock that was acquired
+	 * reentrantly is held until all of its holds have been released.
 	 * @see LockOptions#withUntilCommit(boolean)
 	 */
 	@Override

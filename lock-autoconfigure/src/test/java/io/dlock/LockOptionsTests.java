@@ -23,7 +23,8 @@ class LockOptionsTests {
 		assertThat(options).returns(MINUTE, LockOptions::ttl)
 			.returns(HOUR, LockOptions::maxHold)
 			.returns(false, LockOptions::untilCommit);
-		assertThat(LockOptions.defaults()).hasToString("LockOptions[ttl=null, maxHold=null, untilCommit=true]");
+		assertThat(LockOptions.defaults())
+			.hasToString("LockOptions[ttl=null, maxHold=null, untilCommit=true, permits=0, shared=false]");
 	}
 
 	@Test

@@ -11,7 +11,7 @@ CREATE TABLE IF NOT EXISTS dlock_locks (
     acquired_at  DATETIME(6),                    -- Start of the latest grant
     expires_at   DATETIME(6),                    -- End of the lease unless the holder renews it
     revoked      BOOLEAN DEFAULT FALSE NOT NULL, -- Whether the holder must give up the lock
-    wait_queue   MEDIUMTEXT,                     -- Opaque: the waiters
+    wait_queue   MEDIUMTEXT,                     -- Opaque: the waiters and shared holders
     job_state    MEDIUMTEXT,                     -- Opaque: the state of jobs and workers
     retain_until DATETIME(6),                    -- Time after which dlock deletes the row
     version      BIGINT NOT NULL,                -- For optimistic locking; every update must increase it

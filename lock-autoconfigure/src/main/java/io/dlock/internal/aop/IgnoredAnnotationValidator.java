@@ -107,9 +107,9 @@ final class IgnoredAnnotationValidator {
 
 	/**
 	 * Verifies that no lock that is declared for a bean's method is silently ignored.
-	 * Identical declarations are allowed, and an overriding method may change other
-	 * attributes or add keys. A job or worker has only one key, so its override may also
-	 * replace the key, which is logged.
+	 * Identical declarations are allowed, and an overriding method may add keys or change
+	 * other attributes, except for {@code permits} and {@code shared}. A job or worker
+	 * has only one key, so its override may also replace the key, which is logged.
 	 * @param method the method whose annotation is in effect
 	 */
 	static void validateMethod(Object bean, Method method) {
@@ -122,6 +122,12 @@ final class IgnoredAnnotationValidator {
 		for (MergedAnnotation<Annotation> other : annotations) {
 			boolean identical = effective.synthesize().equals(other.synthesize());
 			boolean overridden = overrides(effective, other);
+			if (overridden && changesSharing(effective, other)) {
+				throw new InvalidLockAnnotationException(method,
+						("%s overrides %s with a different value for permits or"
+								+ " shared, so callers would not get the inherited guarantee. Use the same values in both")
+							.formatted(describe(effective), describe(other)));
+			}
 			if (identical || (overridden && keys(effective).containsAll(keys(other)))) {
 				continue;
 			}
@@ -137,6 +143,11 @@ final class IgnoredAnnotationValidator {
 			logger.warn("{} overrides {}, so the inherited lock is not acquired. Use the same key if the two must be"
 					+ " mutually exclusive", describe(effective), String.join(" and ", replaced));
 		}
+	}
+
+	private static boolean changesSharing(MergedAnnotation<?> annotation, MergedAnnotation<?> inherited) {
+		return Stream.of("permits", "shared")
+			.anyMatch((name) -> !annotation.getValue(name).equals(inherited.getValue(name)));
 	}
 
 	/** Includes interfaces outside the hierarchy of the method's declaring class. */

@@ -51,6 +51,16 @@ public record InstanceStatus(String id, String version, Instant startedAt, Strin
 	 * @param position the 1-based position in the store's queue, or 0 if not queued
 	 */
 	public record AwaitedLock(String key, LockKind kind, int waiters, @Nullable String holder, int position) {
+
+		/**
+		 * Combines two waits for one key, and describes the one that is further ahead.
+		 */
+		AwaitedLock merge(AwaitedLock other) {
+			boolean isAhead = other.position == 0 || (this.position != 0 && this.position < other.position);
+			AwaitedLock first = isAhead ? this : other;
+			return new AwaitedLock(this.key, first.kind, this.waiters + other.waiters, first.holder, first.position);
+		}
+
 	}
 
 }

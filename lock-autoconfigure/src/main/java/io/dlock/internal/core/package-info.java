@@ -40,6 +40,10 @@
  * until it is released or its grant expires.
  * </ol>
  * <p>
+ * A permit or a read lock takes the same steps, but each of its waiters has a separate
+ * state machine and request. The store lets such <em>shared</em> grants hold a key
+ * together.
+ * <p>
  * {@link LockStateMachine} makes the decisions in steps 2 to 7, so read it first. The
  * store's side of each step is in {@link io.dlock.internal.store.LockState}, and for
  * Redis in {@code acquire.lua}, {@code renew.lua} and {@code release.lua}.

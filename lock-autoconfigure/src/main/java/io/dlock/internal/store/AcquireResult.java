@@ -23,7 +23,8 @@ public sealed interface AcquireResult {
 	 * The lock is held, and the request is in the queue.
 	 *
 	 * @param holder the ID of the instance that holds the lock
-	 * @param remaining the time until the holder's grant expires unless it is renewed
+	 * @param remaining the time until the holder's grant, or the first member of its
+	 * group, expires unless it is renewed
 	 * @param position the 1-based position in the queue
 	 * @param notified whether the store will notify this instance of a handover.
 	 * Otherwise the instance has to poll

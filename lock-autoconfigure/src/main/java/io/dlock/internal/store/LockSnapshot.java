@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param token the first fencing token of the latest grant, or 0 if there has been none
  * @param expiresAt when the lease ends, or {@code null} after a release
  * @param revoked whether the holder must give up the lock
- * @param waitQueue the serialized waiters, or an empty string
+ * @param waitQueue the serialized members of a group and waiters, or an empty string
  * @param jobState the serialized state of jobs and workers, or an empty string
  * @param retainUntil the time after which the store may forget the lock
  */
@@ -21,5 +21,11 @@ public record LockSnapshot(@Nullable String holder, long token, @Nullable Instan
 
 	/** The state of a lock that has never been used. */
 	public static final LockSnapshot EMPTY = new LockSnapshot(null, 0, null, false, "", "", null);
+
+	/** Returns whether a grant is the holder or a member, even if it has expired. */
+	public boolean isHeldBy(GrantId id) {
+		return id.toString().equals(this.holder)
+				|| (!this.waitQueue.isEmpty() && GroupMembers.isListed(id, this.waitQueue));
+	}
 
 }

@@ -88,9 +88,11 @@ class LockMetricsTests {
 
 	@Test
 	void bindToRegistersAllMetersWithoutKeyTag() {
-		assertThat(this.meters.find("dlock.lock.lost").counters()).hasSize(3 * LossReason.values().length)
+		assertThat(this.meters.find("dlock.lock.lost").counters())
+			.hasSize(LockKind.values().length * LossReason.values().length)
 			.allSatisfy((counter) -> assertThat(counter.getId().getTag("key")).isNull());
-		assertThat(this.meters.find("dlock.lock.failed").counters()).hasSize(3 * FailureReason.values().length);
+		assertThat(this.meters.find("dlock.lock.failed").counters())
+			.hasSize(LockKind.values().length * FailureReason.values().length);
 		assertThat(this.meters.getMeters())
 			.allSatisfy((meter) -> assertThat(meter.getId().getDescription()).isNotBlank());
 	}

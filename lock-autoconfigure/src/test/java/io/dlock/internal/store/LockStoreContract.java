@@ -10,6 +10,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.IntStream;
 
 import io.dlock.LossReason;
+import io.dlock.internal.store.LockStore.AcquireRequest;
 import io.dlock.internal.store.LockStore.LockListing;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.RenewRequest;
@@ -39,6 +40,11 @@ public abstract class LockStoreContract {
 	public static final Duration LONG_TTL = Duration.ofMinutes(1);
 
 	protected static final String KEY = "orders:42";
+
+	/** The limit of a read lock. */
+	private static final int READER = Integer.MAX_VALUE;
+
+	private static final RenewResult RENEWED = new RenewResult.Renewed();
 
 	private final StoreFixture store;
 
@@ -576,6 +582,204 @@ public abstract class LockStoreContract {
 		this.one.releaseWithRetention(KEY, 1, LONG_TTL);
 		assertThat(this.two.revoke(KEY, "app:one", 0)).isTrue();
 		assertThat(this.two.tryAcquire(KEY, 1, LONG_TTL)).isInstanceOf(AcquireResult.Granted.class);
+	}
+
+	// Shared grants
+
+	@Test
+	void groupAdmitsMembersUpToLimit() {
+		long token = this.one.join(KEY, 1, LONG_TTL, 3);
+		assertThat(this.one.join(KEY, 2, LONG_TTL, 3)).isEqualTo(token);
+		assertThat(this.two.tryAcquireShared(KEY, 1, LONG_TTL, 3)).isEqualTo(new AcquireResult.Granted(token));
+		assertThat(this.two.join(KEY, 1, LONG_TTL, 3)).as("again").isEqualTo(token);
+		assertThat(this.three.tryAcquireShared(KEY, 1, LONG_TTL, 3)).isEqualTo(new AcquireResult.Held("shared"));
+		assertThat(this.three.tryAcquire(KEY, 2, LONG_TTL)).isEqualTo(new AcquireResult.Held("shared"));
+		assertThat(this.three.listLocks(10).locks()).singleElement().satisfies((lock) -> {
+			assertThat(lock.holder().instanceId()).isEqualTo("shared");
+			assertThat(lock.holder().fencingToken()).isEqualTo(token);
+			assertThat(lock.members()).containsExactlyInAnyOrder(this.one.grant(KEY, 1), this.one.grant(KEY, 2),
+					this.two.grant(KEY, 1));
+			assertThat(lock.waiters()).isEmpty();
+		});
+	}
+
+	@Test
+	void groupEndsWithLastMemberAndHasTokenBetweenOtherHolders() {
+		long before = this.one.acquire(KEY, 1, LONG_TTL).token();
+		assertThat(this.two.tryAcquireShared(KEY, 1, LONG_TTL, READER)).isEqualTo(new AcquireResult.Held("app:one"));
+		this.one.release(KEY, 1);
+		long token = this.one.join(KEY, 2, LONG_TTL, READER);
+		this.two.join(KEY, 2, LONG_TTL, READER);
+		this.one.release(KEY, 2);
+		this.one.release(KEY, 2);
+		assertThat(this.one.members(KEY)).containsExactly("app:two:2");
+		this.two.release(KEY, 2);
+		assertThat(this.one.holder(KEY)).isEmpty();
+		assertThat(token).isGreaterThanOrEqualTo(before + LockStore.TOKENS_PER_GRANT);
+		assertThat(this.one.acquire(KEY, 3, LONG_TTL).token()).isGreaterThan(token);
+	}
+
+	@Test
+	void releaseOfMemberHandsOverToFirstWaiterOnly() {
+		long token = this.one.join(KEY, 1, LONG_TTL, 2);
+		this.one.join(KEY, 2, LONG_TTL, 2);
+		assertThat(this.two.queueShared(KEY, 1, LONG_TTL, 2).holder()).isEqualTo("shared");
+		assertThat(this.three.queueShared(KEY, 1, LONG_TTL, 2).position()).isEqualTo(2);
+		this.one.release(KEY, 1);
+		this.two.awaitNotification(KEY, 1);
+		assertThat(this.three.queueShared(KEY, 1, LONG_TTL, 2).position()).isEqualTo(1);
+		assertThat(this.two.join(KEY, 1, LONG_TTL, 2)).isEqualTo(token);
+	}
+
+	@Test
+	void readersAndWritersTakeTurnsInQueueOrder() {
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.two.queueShared(KEY, 1, LONG_TTL, READER);
+		this.three.queueShared(KEY, 1, LONG_TTL, READER);
+		this.one.queue(KEY, 2, LONG_TTL);
+		this.two.queueShared(KEY, 2, LONG_TTL, READER);
+		this.one.release(KEY, 1);
+		this.two.awaitNotification(KEY, 1);
+		this.three.awaitNotification(KEY, 1);
+		assertThat(this.three.tryAcquireShared(KEY, 2, LONG_TTL, READER)).isInstanceOf(AcquireResult.Held.class);
+		assertThat(this.one.members(KEY)).containsExactlyInAnyOrder("app:two:1", "app:three:1");
+		this.two.release(KEY, 1);
+		this.three.release(KEY, 1);
+		this.one.awaitNotification(KEY, 2);
+		assertThat(this.two.queueShared(KEY, 2, LONG_TTL, READER).holder()).isEqualTo("app:one");
+		assertThat(this.one.members(KEY)).isEmpty();
+	}
+
+	@Test
+	void writerThatLeavesQueueAdmitsReadersBehindIt() {
+		this.one.join(KEY, 1, LONG_TTL, READER);
+		this.two.queue(KEY, 1, LONG_TTL);
+		this.three.queueShared(KEY, 1, LONG_TTL, READER);
+		this.two.release(KEY, 1);
+		this.three.awaitNotification(KEY, 1);
+	}
+
+	@Test
+	void expiredWriterDoesNotBlockReaders() {
+		long token = this.one.join(KEY, 1, LONG_TTL, READER);
+		this.two.queue(KEY, 1, SHORT_TTL);
+		this.store.passTime(SHORT_TTL.plusMillis(50));
+		assertThat(this.three.tryAcquireShared(KEY, 1, LONG_TTL, READER)).isEqualTo(new AcquireResult.Granted(token));
+	}
+
+	@Test
+	void eachRequestIsJudgedByItsOwnLimitInQueueOrder() {
+		this.one.join(KEY, 1, LONG_TTL, 1);
+		this.two.join(KEY, 1, LONG_TTL, 3);
+		this.one.queueShared(KEY, 2, LONG_TTL, 1);
+		this.two.queueShared(KEY, 2, LONG_TTL, 3);
+		this.one.release(KEY, 1);
+		assertThat(this.one.members(KEY)).containsExactly("app:two:1");
+		this.two.release(KEY, 1);
+		assertThat(this.one.members(KEY)).containsExactlyInAnyOrder("app:one:2", "app:two:2");
+	}
+
+	@Test
+	void expiredMemberIsReplacedWhileOthersRemain() {
+		long token = this.one.join(KEY, 1, LONG_TTL, 2);
+		this.two.join(KEY, 1, MOMENT, 2);
+		AcquireResult result = this.three.acquireShared(KEY, 1, LONG_TTL, 2);
+		if (result instanceof AcquireResult.Queued queued) { // Unless the machine
+																// stalled.
+			assertThat(queued.remaining()).isLessThanOrEqualTo(MOMENT);
+		}
+		assertThat(remaining()).isGreaterThan(MOMENT);
+		this.store.passTime(MOMENT.plusMillis(50));
+		assertThat(this.three.join(KEY, 1, LONG_TTL, 2)).isEqualTo(token);
+		assertThat(this.two.renewShared(KEY, 1, token, MOMENT, 2))
+			.isEqualTo(new RenewResult.Lost(LossReason.TAKEN_OVER, "held by shared"));
+		assertThat(this.one.members(KEY)).containsExactlyInAnyOrder("app:one:1", "app:three:1");
+	}
+
+	@Test
+	void groupExpiresWithLastMember() {
+		this.one.join(KEY, 1, LONG_TTL, 2);
+		long token = this.two.join(KEY, 1, SHORT_TTL, 2);
+		this.one.release(KEY, 1);
+		this.store.passTime(SHORT_TTL.plusMillis(50));
+		assertThat(this.two.renewShared(KEY, 1, token, SHORT_TTL, 2)).isInstanceOf(RenewResult.Lost.class);
+		assertThat(this.three.tryAcquire(KEY, 1, LONG_TTL)).isInstanceOf(AcquireResult.Granted.class);
+	}
+
+	@Test
+	void renewExtendsMemberEvenIfGroupIsFullAndWriterWaits() {
+		long token = this.one.join(KEY, 1, LONG_TTL, 1);
+		this.two.queue(KEY, 1, LONG_TTL);
+		this.store.passTime(MOMENT);
+		assertThat(remaining()).isLessThanOrEqualTo(LONG_TTL.minus(MOMENT));
+		assertThat(this.one.renewShared(KEY, 1, token, LONG_TTL, 1)).isEqualTo(RENEWED);
+		assertThat(remaining()).isGreaterThan(LONG_TTL.minus(MOMENT));
+	}
+
+	@Test
+	void renewAfterDataLossRestoresMembersWhileThereIsRoom() {
+		long token = this.one.join(KEY, 1, LONG_TTL, 3);
+		this.one.join(KEY, 2, LONG_TTL, 3);
+		this.two.join(KEY, 1, LONG_TTL, 3);
+		this.store.loseData();
+		assertThat(this.one.renewShared(KEY, 1, token, LONG_TTL, 3)).isEqualTo(RENEWED);
+		assertThat(this.two.renewShared(KEY, 1, token, LONG_TTL, 3)).isEqualTo(RENEWED);
+		assertThat(this.three.join(KEY, 1, LONG_TTL, 3)).isEqualTo(token);
+		assertThat(this.one.renewShared(KEY, 2, token, LONG_TTL, 3)).isInstanceOf(RenewResult.Lost.class);
+	}
+
+	@Test
+	void membersOfEndedGroupDoNotCountInNextOne() {
+		long ended = this.one.join(KEY, 1, LONG_TTL, 2);
+		this.store.expire(KEY);
+		assertThat(this.one.members(KEY)).isEmpty();
+		assertThat(this.two.join(KEY, 1, LONG_TTL, 2)).isGreaterThan(ended);
+		assertThat(this.one.renewShared(KEY, 1, ended, LONG_TTL, 2)).isInstanceOf(RenewResult.Lost.class);
+		assertThat(this.one.members(KEY)).containsExactly("app:two:1");
+	}
+
+	@Test
+	void revokedGroupAdmitsNoOneUntilAllMembersHaveReleased() {
+		long token = this.one.join(KEY, 1, LONG_TTL, 5);
+		this.two.join(KEY, 1, LONG_TTL, 5);
+		assertThat(this.three.revoke(KEY, "shared", token)).isTrue();
+		for (StoreClient member : List.of(this.one, this.two)) {
+			member.awaitNotification(KEY, 1);
+			assertThat(member.renewShared(KEY, 1, token, LONG_TTL, 5))
+				.isEqualTo(new RenewResult.Lost(LossReason.REVOKED, "the lock was force-released"));
+			this.three.queueShared(KEY, 1, LONG_TTL, 5);
+			member.release(KEY, 1);
+		}
+		this.three.awaitNotification(KEY, 1);
+		long next = this.three.join(KEY, 1, LONG_TTL, 5);
+		assertThat(next).isGreaterThan(token);
+		assertThat(this.three.renewShared(KEY, 1, next, LONG_TTL, 5)).isEqualTo(RENEWED);
+	}
+
+	@Test
+	void instanceWhoseIdResemblesGroupHoldsExclusively() {
+		start("shared:7-app").acquire(KEY, 1, LONG_TTL);
+		assertThat(this.one.tryAcquireShared(KEY, 1, LONG_TTL, READER))
+			.isEqualTo(new AcquireResult.Held("shared:7-app"));
+	}
+
+	@Test
+	void claimOfJobDoesNotJoinGroup() {
+		this.one.join(KEY, 1, LONG_TTL, READER);
+		assertThat(this.two.tryAcquireWithMetadata(KEY, 1, 0, "claim")).isEqualTo(new AcquireResult.Held("shared"));
+		assertThat(this.two.describe(KEY).metadata()).isEmpty();
+	}
+
+	@Test
+	void burstOfSharedRequestsRespectsLimit() {
+		var results = IntStream.rangeClosed(1, 60).mapToObj((i) -> {
+			StoreClient client = (i % 4 == 0) ? this.two : this.one;
+			return client.store()
+				.acquire(new AcquireRequest(client.grant(KEY, i), LONG_TTL, 0, Duration.ZERO, null, 40));
+		}).toList();
+		assertThat(results.stream().map(LockStoreContract::join)).filteredOn(AcquireResult.Granted.class::isInstance)
+			.hasSize(40);
+		assertThat(this.three.describe(KEY).waiters()).hasSize(20);
 	}
 
 	// Starting and stopping

@@ -1,6 +1,7 @@
 package io.dlock.internal.store;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
@@ -88,6 +89,36 @@ public final class StoreClient implements AutoCloseable {
 		return (AcquireResult.Queued) sendAcquire(key, counter, ttl, Duration.ZERO);
 	}
 
+	/** Sends a shared request, which enters the queue if there is no room. */
+	public AcquireResult acquireShared(String key, long counter, Duration ttl, int limit) {
+		return getResult(this.store
+			.acquire(new AcquireRequest(grant(key, counter), ttl, this.maxSeenToken, Duration.ZERO, null, limit)));
+	}
+
+	/** Sends a shared request that does not enter the queue. */
+	public AcquireResult tryAcquireShared(String key, long counter, Duration ttl, int limit) {
+		return getResult(
+				this.store.acquire(new AcquireRequest(grant(key, counter), ttl, this.maxSeenToken, null, null, limit)));
+	}
+
+	/** Acquires a share of the lock, which must have room, and returns the token. */
+	public long join(String key, long counter, Duration ttl, int limit) {
+		return ((AcquireResult.Granted) acquireShared(key, counter, ttl, limit)).token();
+	}
+
+	public AcquireResult.Queued queueShared(String key, long counter, Duration ttl, int limit) {
+		return (AcquireResult.Queued) acquireShared(key, counter, ttl, limit);
+	}
+
+	public RenewResult renewShared(String key, long counter, long token, Duration ttl, int limit) {
+		return renew(new RenewRequest(grant(key, counter), token, ttl, limit));
+	}
+
+	/** Returns the string forms of the members' IDs. */
+	public List<String> members(String key) {
+		return describe(key).members().stream().map(GrantId::toString).toList();
+	}
+
 	public void release(String key, long counter) {
 		releaseWithRetention(key, counter, Duration.ZERO);
 	}
@@ -152,7 +183,7 @@ public final class StoreClient implements AutoCloseable {
 	public void awaitNotification(String key, long counter) {
 		await("notification for " + this.id)
 			.until(() -> this.notified ? this.listener.notifications().contains(grant(key, counter))
-					: holder(key).map(GrantId::of)
+					: describe(key).members().contains(grant(key, counter)) || holder(key).map(GrantId::of)
 						.map(GrantId::toString)
 						.filter((holder) -> holder.equals(this.id + ":" + counter) || holder.endsWith(":0"))
 						.isPresent());

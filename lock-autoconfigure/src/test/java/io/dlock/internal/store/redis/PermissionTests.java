@@ -95,6 +95,10 @@ class PermissionTests extends RedisTestSupport {
 	private void useEveryCommand() {
 		StoreClient one = startDocumented("one", 0, 0);
 		StoreClient two = startDocumented("two", 0, 0);
+		one.join("semaphore", 9, LONG_TTL, 1);
+		two.queueShared("semaphore", 9, LONG_TTL, 1);
+		two.release("semaphore", 9);
+		one.release("semaphore", 9);
 		AcquireResult.Granted granted = one.acquire(KEY, 1, LONG_TTL);
 		assertThat(two.queue(KEY, 1, LONG_TTL).notified()).isTrue();
 		assertThat(one.renew(one.renewal(KEY, 1, granted, LONG_TTL))).isEqualTo(new RenewResult.Renewed());

@@ -1,0 +1,50 @@
+package io.dlock;
+
+import java.util.concurrent.locks.ReadWriteLock;
+
+/**
+ * A pair of locks with the same key that admits either any number of readers or one
+ * writer, across all instances of an application. <pre>
+ * DistributedReadWriteLock catalog = locks.obtainReadWriteLock("catalog");
+ * Price price = catalog.readLock().call(() -&gt; prices.find(product));
+ * catalog.writeLock().run(() -&gt; prices.replaceAll(update));
+ * </pre>
+ * <p>
+ * Readers and writers wait in one queue, so neither can starve the other: a new reader
+ * waits behind a waiting writer, unless its thread already owns the read lock.
+ * <p>
+ * A read lock cannot be upgraded. A thread that owns it and requests the write lock
+ * receives an {@link IllegalStateException} instead of waiting for itself. A read lock is
+ * held until its transaction completes, so a transaction that needs both locks must
+ * acquire the write lock first. A {@link Lease} from one of the {@code acquire} methods
+ * belongs to no thread, so outside {@link Lease#call} and its transaction, the write lock
+ * waits for it as for any other reader.
+ * <p>
+ * A thread that owns the write lock can also acquire the read lock. This is not a
+ * downgrade: the lock stays exclusive until the thread has released both.
+ * <p>
+ * Implementations are thread-safe.
+ *
+ * @since 0.1.0
+ * @see LockRegistry#obtainReadWriteLock(String)
+ * @see io.dlock.annotation.WithLock#shared()
+ */
+public interface DistributedReadWriteLock extends ReadWriteLock {
+
+	/**
+	 * Returns the read lock, which any number of callers can hold while no one holds the
+	 * write lock.
+	 * @return the read lock
+	 */
+	@Override
+	DistributedLock readLock();
+
+	/**
+	 * Returns the write lock, which is the {@linkplain LockRegistry#obtain(String)
+	 * exclusive lock} with the same key.
+	 * @return the write lock
+	 */
+	@Override
+	DistributedLock writeLock();
+
+}
