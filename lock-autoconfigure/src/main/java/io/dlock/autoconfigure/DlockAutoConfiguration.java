@@ -20,9 +20,11 @@ import org.slf4j.LoggerFactory;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.boot.actuate.endpoint.SanitizingFunction;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigureOrder;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.autoconfigure.condition.SearchStrategy;
@@ -229,6 +231,19 @@ public final class DlockAutoConfiguration {
 		public String[] selectImports(AnnotationMetadata importing) {
 			boolean present = ClassUtils.isPresent(CONFIGURATION, this.classLoader);
 			return present ? new String[] { CONFIGURATION } : new String[0];
+		}
+
+	}
+
+	/** Hides the credentials even if the env and configprops endpoints show values. */
+	@Configuration(proxyBeanMethods = false)
+	@ConditionalOnClass(SanitizingFunction.class)
+	static class SanitizingConfiguration {
+
+		@Bean
+		SanitizingFunction dlockSanitizingFunction() {
+			return (data) -> data.getKey().matches("(?i)dlock[._](url|(sentinel[._])?password)")
+					? data.withSanitizedValue() : data;
 		}
 
 	}

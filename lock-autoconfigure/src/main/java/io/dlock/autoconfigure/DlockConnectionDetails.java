@@ -13,7 +13,10 @@ import org.springframework.data.redis.connection.lettuce.RedisCredentialsProvide
 /**
  * Details required to connect to the Redis deployment that stores the locks. A bean of
  * this type takes precedence over the {@code dlock.*} properties for the address,
- * credentials and TLS. Its methods are called during startup.
+ * credentials and TLS. Its methods are called during startup and again, on a background
+ * thread, for each connection attempt, so they must be thread-safe. If they throw an
+ * exception or take longer than 100 milliseconds, the attempt uses their previous
+ * results. The address and whether TLS is used are fixed at startup.
  *
  * @since 0.1.0
  */
@@ -37,6 +40,8 @@ public interface DlockConnectionDetails extends ConnectionDetails {
 
 	/**
 	 * Returns a source of rotating credentials, such as a cloud provider's access tokens.
+	 * dlock keeps the providers that it has created while this method returns the same
+	 * factory and the configured credentials are unchanged.
 	 * @return the factory, or {@code null} to use the credentials from
 	 * {@link #getRedisConfiguration()}
 	 */

@@ -28,6 +28,9 @@ import org.springframework.util.StringUtils;
  *
  * @param store Type of store that holds the locks. Auto-detected from the starter by
  * default.
+ * @param url Connection URL of a standalone Redis server, for example
+ * redis://user:password@example.com:6379/8. Use rediss:// for TLS. Cannot be combined
+ * with another address.
  * @param host Redis server host. When no address is set, the application's Redis
  * (spring.data.redis.*) or localhost is used. Cannot be combined with
  * dlock.sentinel.nodes or dlock.cluster.nodes.
@@ -41,7 +44,8 @@ import org.springframework.util.StringUtils;
  * @param replicas the Redis replication properties
  * @param jdbc the JDBC store properties
  * @param fence the fencing properties
- * @param connectTimeout Timeout for establishing a connection to Redis.
+ * @param connectTimeout Timeout for establishing a connection to Redis, including its
+ * handshake.
  * @param commandTimeout Timeout for a single command or SQL statement sent to the store.
  * @param keyPrefix Prefix for all Redis keys.
  * @param leaderElection the leader election properties
@@ -55,19 +59,25 @@ import org.springframework.util.StringUtils;
  * @since 0.1.0
  */
 @ConfigurationProperties("dlock")
-public record DlockProperties(@Nullable Store store, @Nullable String host, @Nullable Integer port,
-		@DefaultValue Sentinel sentinel, @DefaultValue Cluster cluster, @DefaultValue("0") Integer database,
-		@Nullable String username, @Nullable String password, @DefaultValue Ssl ssl, @DefaultValue Replicas replicas,
-		@DefaultValue Jdbc jdbc, @DefaultValue Fence fence, @DefaultValue("2s") Duration connectTimeout,
-		@DefaultValue("2s") Duration commandTimeout, @DefaultValue("dlock:") String keyPrefix,
-		@DefaultValue LeaderElection leaderElection, @DefaultValue Workers workers, @DefaultValue("10s") Duration ttl,
-		@DefaultValue("30s") Duration waitTimeout, @Nullable String instanceId) implements InitializingBean {
+public record DlockProperties(@Nullable Store store, @Nullable String url, @Nullable String host,
+		@Nullable Integer port, @DefaultValue Sentinel sentinel, @DefaultValue Cluster cluster,
+		@DefaultValue("0") Integer database, @Nullable String username, @Nullable String password,
+		@DefaultValue Ssl ssl, @DefaultValue Replicas replicas, @DefaultValue Jdbc jdbc, @DefaultValue Fence fence,
+		@DefaultValue("2s") Duration connectTimeout, @DefaultValue("2s") Duration commandTimeout,
+		@DefaultValue("dlock:") String keyPrefix, @DefaultValue LeaderElection leaderElection,
+		@DefaultValue Workers workers, @DefaultValue("10s") Duration ttl, @DefaultValue("30s") Duration waitTimeout,
+		@Nullable String instanceId) implements InitializingBean {
 
 	/** A host name, an IPv4 address, or an IPv6 address with at least two colons. */
 	private static final Pattern HOST = Pattern.compile("[^\\s:/@\\[\\]]+|\\w*:\\w*:[\\w:.%]*");
 
+	/** Spring Boot binds a placeholder that it cannot resolve as literal text. */
+	static final String UNRESOLVED_PLACEHOLDER = "The value contains an unresolved placeholder."
+			+ " Define the property or environment variable that it refers to.";
+
 	public DlockProperties {
-		host = textOrNull(host);
+		url = textOrNull(url);
+		host = textOrNull((host != null) ? host.replaceFirst("^\\s*\\[(.*:.*)]\\s*$", "$1") : null);
 		username = textOrNull(username);
 		instanceId = textOrNull(instanceId);
 	}
@@ -86,6 +96,8 @@ public record DlockProperties(@Nullable Store store, @Nullable String host, @Nul
 		this.leaderElection.keys()
 			.forEach((key) -> throwIf(key.isBlank() || key.startsWith("}"), "leader-election.keys", key,
 					"A key must not be blank or start with '}'."));
+		this.leaderElection.keys()
+			.forEach((key) -> throwIf(key.contains("${"), "leader-election.keys", key, UNRESOLVED_PLACEHOLDER));
 		throwIf(this.instanceId != null && StringUtils.containsWhitespace(this.instanceId), "instance-id",
 				this.instanceId, "The instance ID must not contain whitespace.");
 		checkTable("fence.table", this.fence.table());
@@ -105,6 +117,10 @@ public record DlockProperties(@Nullable Store store, @Nullable String host, @Nul
 	private void checkAddress() {
 		boolean isCluster = !this.cluster.nodes().isEmpty();
 		boolean hasNodes = isCluster || this.sentinel.isSet();
+		if (this.url != null && (hasNodes || this.host != null || this.port != null)) {
+			throw RedisUrl.invalid("This property cannot be combined with dlock.host, dlock.port, dlock.sentinel.nodes"
+					+ " or dlock.cluster.nodes. Remove one of them.");
+		}
 		String reason = "This property cannot be combined with %s. Remove one of them."
 			.formatted(this.sentinel.isSet() ? "dlock.sentinel.*" : "dlock.cluster.nodes");
 		throwIf(isCluster && this.sentinel.isSet(), "cluster.nodes", String.join(",", this.cluster.nodes()), reason);
@@ -112,6 +128,8 @@ public record DlockProperties(@Nullable Store store, @Nullable String host, @Nul
 		throwIf(hasNodes && this.port != null, "port", this.port, reason);
 		throwIf(isCluster && this.database > 0, "database", this.database,
 				"Redis Cluster supports only database 0. Remove this property or dlock.cluster.nodes.");
+		throwIf(this.host != null && this.host.contains("://"), "host", this.host,
+				"The value must be a host name or an IP address. Use dlock.url for a URL.");
 		throwIf(this.host != null && !HOST.matcher(this.host).matches(), "host", this.host,
 				"The value must be a host name or an IP address. Use dlock.port to set the port.");
 		throwIf(this.port != null && (this.port < 1 || this.port > 65535), "port", this.port,
@@ -185,7 +203,8 @@ public record DlockProperties(@Nullable Store store, @Nullable String host, @Nul
 	}
 
 	boolean hasAddress() {
-		return this.host != null || this.port != null || this.sentinel.isSet() || !this.cluster.nodes().isEmpty();
+		return this.url != null || this.host != null || this.port != null || this.sentinel.isSet()
+				|| !this.cluster.nodes().isEmpty();
 	}
 
 	/** Returns a description that omits credentials. */

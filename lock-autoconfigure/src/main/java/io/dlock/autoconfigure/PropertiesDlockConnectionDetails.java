@@ -4,8 +4,6 @@ import java.util.Objects;
 
 import org.jspecify.annotations.Nullable;
 
-import org.springframework.beans.factory.ObjectProvider;
-import org.springframework.boot.ssl.DefaultSslBundleRegistry;
 import org.springframework.boot.ssl.NoSuchSslBundleException;
 import org.springframework.boot.ssl.SslBundle;
 import org.springframework.boot.ssl.SslBundles;
@@ -14,15 +12,21 @@ import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.RedisNode;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
+import org.springframework.util.StringUtils;
 
 /**
- * Adapts {@link DlockProperties} to {@link DlockConnectionDetails}.
+ * Adapts {@link DlockProperties} to {@link DlockConnectionDetails}. The URL and
+ * placeholders are checked only here, so that a test with another store can leave them
+ * unresolved.
  */
 record PropertiesDlockConnectionDetails(DlockProperties properties,
-		ObjectProvider<SslBundles> sslBundles) implements DlockConnectionDetails {
+		SslBundles sslBundles) implements DlockConnectionDetails {
 
 	@Override
 	public RedisConfiguration getRedisConfiguration() {
+		if (this.properties.url() != null) {
+			return standalone(RedisUrl.parse(this.properties.url()));
+		}
 		if (!this.properties.cluster().nodes().isEmpty()) {
 			return withCredentials(cluster());
 		}
@@ -40,10 +44,36 @@ record PropertiesDlockConnectionDetails(DlockProperties properties,
 
 	private RedisStandaloneConfiguration standalone() {
 		RedisStandaloneConfiguration server = new RedisStandaloneConfiguration(
-				Objects.requireNonNullElse(this.properties.host(), "localhost"),
+				resolved("host", Objects.requireNonNullElse(this.properties.host(), "localhost")),
 				Objects.requireNonNullElse(this.properties.port(), RedisNode.DEFAULT_PORT));
 		server.setDatabase(this.properties.database());
 		return server;
+	}
+
+	private RedisStandaloneConfiguration standalone(RedisUrl url) {
+		RedisStandaloneConfiguration server = new RedisStandaloneConfiguration(url.host(),
+				Objects.requireNonNullElse(url.port(), RedisNode.DEFAULT_PORT));
+		Integer database = (this.properties.database() != 0) ? this.properties.database() : null;
+		String password = StringUtils.hasLength(this.properties.password()) ? this.properties.password() : null;
+		server.setDatabase(Objects.requireNonNullElse(either("database", url.database(), database), 0));
+		server.setUsername(either("username", url.username(), this.properties.username()));
+		server.setPassword(either("password", url.password(), password));
+		return server;
+	}
+
+	/** Returns a setting that can be either in the URL or in a separate property. */
+	private static <T> @Nullable T either(String name, @Nullable T inUrl, @Nullable T inProperty) {
+		if (inUrl != null && inProperty != null && !inUrl.equals(inProperty)) {
+			throw RedisUrl.invalid("The " + name + " in the URL differs from dlock." + name + ". Remove one of them.");
+		}
+		return (inUrl != null) ? inUrl : inProperty;
+	}
+
+	private static String resolved(String property, String value) {
+		if (value.contains("${")) {
+			throw DlockProperties.invalid(property, value, DlockProperties.UNRESOLVED_PLACEHOLDER);
+		}
+		return value;
 	}
 
 	private RedisClusterConfiguration cluster() {
@@ -57,7 +87,7 @@ record PropertiesDlockConnectionDetails(DlockProperties properties,
 	private RedisSentinelConfiguration sentinels(DlockProperties.Sentinel properties) {
 		int defaultPort = RedisNode.DEFAULT_SENTINEL_PORT;
 		RedisSentinelConfiguration sentinels = new RedisSentinelConfiguration()
-			.master(Objects.requireNonNullElse(properties.master(), "mymaster"));
+			.master(resolved("sentinel.master", Objects.requireNonNullElse(properties.master(), "mymaster")));
 		properties.nodes().forEach((node) -> sentinels.addSentinel(parse("sentinel.nodes", node, defaultPort)));
 		sentinels.setSentinelUsername(properties.username());
 		sentinels.setSentinelPassword(properties.password());
@@ -72,7 +102,7 @@ record PropertiesDlockConnectionDetails(DlockProperties properties,
 	private static RedisNode parse(String property, String node, int defaultPort) {
 		try {
 			if (!node.contains("@") && !node.contains("/")) {
-				return RedisNode.fromString(node.strip(), defaultPort);
+				return RedisNode.fromString(resolved(property, node).strip(), defaultPort);
 			}
 		}
 		catch (IllegalArgumentException ex) {
@@ -84,14 +114,18 @@ record PropertiesDlockConnectionDetails(DlockProperties properties,
 	@Override
 	public @Nullable SslBundle getSslBundle() {
 		DlockProperties.Ssl ssl = this.properties.ssl();
-		if (!ssl.isEnabled()) {
+		boolean secureUrl = this.properties.url() != null && RedisUrl.parse(this.properties.url()).ssl();
+		if (secureUrl && Boolean.FALSE.equals(ssl.enabled())) {
+			throw RedisUrl.invalid("A rediss:// URL requires TLS. Remove dlock.ssl.enabled, or use redis://.");
+		}
+		if (!secureUrl && !ssl.isEnabled()) {
 			return null;
 		}
 		if (ssl.bundle() == null) {
 			return SslBundle.systemDefault();
 		}
 		try {
-			return this.sslBundles.getIfAvailable(DefaultSslBundleRegistry::new).getBundle(ssl.bundle());
+			return this.sslBundles.getBundle(ssl.bundle());
 		}
 		catch (NoSuchSslBundleException ex) {
 			throw DlockProperties.invalid("ssl.bundle", ssl.bundle(),

@@ -4,8 +4,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Supplier;
 
 import io.dlock.autoconfigure.ConnectionFactoryLifecycle.LateStoppingConnectionFactory;
+import io.dlock.autoconfigure.RotatingCredentials.Settings;
+import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.ClientOptions.DisconnectedBehavior;
 import io.lettuce.core.ClientOptions.ReauthenticateBehavior;
@@ -25,8 +28,10 @@ import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.context.properties.bind.BindException;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.ssl.DefaultSslBundleRegistry;
 import org.springframework.boot.ssl.SslBundle;
 import org.springframework.boot.ssl.SslBundles;
 import org.springframework.context.annotation.Bean;
@@ -40,6 +45,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceClientConfigurat
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration.LettuceClientConfigurationBuilder;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.StringUtils;
 
 /**
  * Configures dlock's dedicated connection factory. It is not an autowire candidate, so
@@ -89,9 +95,13 @@ class RedisConnectionConfiguration {
 			ObjectProvider<DlockConnectionDetails> details, ObjectProvider<RedisConnectionFactory> factories,
 			ObjectProvider<SslBundles> sslBundles, @Qualifier("dlockClientResources") ClientResources resources) {
 		LettuceClientConfigurationBuilder client = LettuceClientConfiguration.builder().clientResources(resources);
-		if (hasAddress(properties, details)) {
-			return create(details.getIfAvailable(() -> new PropertiesDlockConnectionDetails(properties, sslBundles)),
-					client, properties);
+		DlockConnectionDetails custom = details.getIfAvailable();
+		if (custom != null) {
+			return create(() -> settings(custom), client, ClientOptions.create(), properties);
+		}
+		if (properties.hasAddress()) {
+			return create(fromProperties("dlock", properties, environment, sslBundles), client, ClientOptions.create(),
+					properties);
 		}
 		RedisConnectionFactory application = factories.getIfUnique();
 		if (application == null && factories.stream().findAny().isPresent()) {
@@ -101,64 +111,104 @@ class RedisConnectionConfiguration {
 		if (application instanceof LettuceConnectionFactory lettuce) {
 			return create(lettuce, client, properties);
 		}
-		return create(new PropertiesDlockConnectionDetails(bindApplicationRedisProperties(environment, application),
-				sslBundles), client, properties);
+		return create(fromProperties("spring.data.redis", bindApplicationRedisProperties(environment, application),
+				environment, sslBundles), client, ClientOptions.create(), properties);
 	}
 
 	/** Copies the application's settings, overriding only those that dlock depends on. */
 	private static LettuceConnectionFactory create(LettuceConnectionFactory application,
 			LettuceClientConfigurationBuilder client, DlockProperties properties) {
-		RedisConfiguration redis = configuration(application);
-		if (redis instanceof RedisStaticMasterReplicaConfiguration) {
+		if (configuration(application) instanceof RedisStaticMasterReplicaConfiguration) {
 			throw addressRequired("uses a static master/replica configuration, which does not identify the master");
 		}
 		LettuceClientConfiguration inherited = application.getClientConfiguration();
 		inherited.getClientName().ifPresent(client::clientName);
-		inherited.getRedisCredentialsProviderFactory().ifPresent(client::redisCredentialsProviderFactory);
 		if (inherited.isUseSsl()) {
 			client.useSsl().verifyPeer(inherited.getVerifyMode());
 		}
-		return create(redis, client, inherited.getClientOptions().orElseGet(ClientOptions::create), properties);
+		return create(() -> settings(target(application)), client,
+				inherited.getClientOptions().orElseGet(ClientOptions::create), properties);
 	}
 
-	private static LettuceConnectionFactory create(DlockConnectionDetails details,
-			LettuceClientConfigurationBuilder client, DlockProperties properties) {
-		ClientOptions.Builder options = ClientOptions.builder();
-		SslBundle bundle = details.getSslBundle();
-		if (bundle != null) {
-			SslOptions.Builder ssl = SslOptions.builder()
-				.handshakeTimeout(properties.connectTimeout())
-				.keyManager(bundle.getManagers().getKeyManagerFactory())
-				.trustManager(bundle.getManagers().getTrustManagerFactory());
-			String[] ciphers = bundle.getOptions().getCiphers();
-			if (ciphers != null) {
-				ssl.cipherSuites(ciphers);
-			}
-			String[] protocols = bundle.getOptions().getEnabledProtocols();
-			if (protocols != null) {
-				ssl.protocols(protocols);
-			}
-			options.sslOptions(ssl.build());
+	private static LettuceConnectionFactory create(Supplier<Settings> source, LettuceClientConfigurationBuilder client,
+			ClientOptions options, DlockProperties properties) {
+		RotatingCredentials credentials = new RotatingCredentials(source);
+		if (credentials.initial().ssl() != null) {
 			client.useSsl();
 		}
-		if (details.getCredentialsProviderFactory() != null) {
-			client.redisCredentialsProviderFactory(details.getCredentialsProviderFactory());
+		Duration commandTimeout = properties.commandTimeout();
+		if (credentials.initial().redis() instanceof RedisClusterConfiguration) {
+			// Leave time to retry the command on a newly promoted master.
+			commandTimeout = Duration.ofMillis(commandTimeout.toMillis() / 3 + 1);
 		}
-		return create(details.getRedisConfiguration(), client, options.build(), properties);
+		client.redisCredentialsProviderFactory(credentials)
+			.clientOptions(withRequiredOptions(options, properties)
+				.sslOptions(credentials.sslOptions(properties.connectTimeout()))
+				.timeoutOptions(TimeoutOptions.enabled(commandTimeout))
+				.build());
+		return new DedicatedConnectionFactory(credentials, client.commandTimeout(commandTimeout).build(),
+				client.commandTimeout(properties.connectTimeout()).build());
 	}
 
-	private static LettuceConnectionFactory create(RedisConfiguration redis, LettuceClientConfigurationBuilder client,
-			ClientOptions options, DlockProperties properties) {
-		client.clientOptions(withRequiredOptions(options, properties)).commandTimeout(properties.commandTimeout());
-		if (redis instanceof RedisClusterConfiguration) {
-			// Leave time to retry the command on a newly promoted master.
-			client.commandTimeout(Duration.ofMillis(properties.commandTimeout().toMillis() / 3 + 1));
+	/**
+	 * Returns the settings of a factory. An application can replace the options of a
+	 * running client, for example when an SSL bundle is reloaded.
+	 */
+	private static Settings settings(LettuceConnectionFactory factory) {
+		LettuceClientConfiguration client = factory.getClientConfiguration();
+		ClientOptions options = factory.isRunning() ? factory.getRequiredNativeClient().getOptions()
+				: client.getClientOptions().orElseGet(ClientOptions::create);
+		return new Settings(configuration(factory), client.isUseSsl() ? options.getSslOptions() : null,
+				client.getRedisCredentialsProviderFactory().orElse(null));
+	}
+
+	private static Settings settings(DlockConnectionDetails details) {
+		SslBundle bundle = details.getSslBundle();
+		return new Settings(details.getRedisConfiguration(), (bundle != null) ? sslOptions(bundle) : null,
+				details.getCredentialsProviderFactory());
+	}
+
+	/**
+	 * Returns settings that follow changes of the environment. Until there is one, they
+	 * come from the bean, whose binding the application may have customized.
+	 */
+	private static Supplier<Settings> fromProperties(String prefix, DlockProperties bean, Environment environment,
+			ObjectProvider<SslBundles> sslBundles) {
+		SslBundles bundles = sslBundles.getIfAvailable(DefaultSslBundleRegistry::new);
+		Supplier<@Nullable DlockProperties> binding = () -> {
+			try {
+				return Binder.get(environment).bindOrCreate(prefix, DlockProperties.class);
+			}
+			catch (BindException ex) {
+				return null;
+			}
+		};
+		DlockProperties atStartup = binding.get();
+		return () -> {
+			DlockProperties current = binding.get();
+			DlockProperties properties = (current == null || current.equals(atStartup)) ? bean : current;
+			return settings(new PropertiesDlockConnectionDetails(properties, bundles));
+		};
+	}
+
+	private static SslOptions sslOptions(SslBundle bundle) {
+		SslOptions.Builder ssl = SslOptions.builder()
+			.keyManager(bundle.getManagers().getKeyManagerFactory())
+			.trustManager(bundle.getManagers().getTrustManagerFactory());
+		String[] ciphers = bundle.getOptions().getCiphers();
+		if (ciphers != null) {
+			ssl.cipherSuites(ciphers);
 		}
-		return new LateStoppingConnectionFactory(redis, client.build());
+		String[] protocols = bundle.getOptions().getEnabledProtocols();
+		if (protocols != null) {
+			ssl.protocols(protocols);
+		}
+		return ssl.build();
 	}
 
 	/** Overrides the client options that dlock's correctness depends on. */
-	private static ClientOptions withRequiredOptions(ClientOptions inherited, DlockProperties properties) {
+	private static ClusterClientOptions.Builder withRequiredOptions(ClientOptions inherited,
+			DlockProperties properties) {
 		ClusterClientOptions.Builder options = ClusterClientOptions.builder(inherited);
 		if (ClassUtils.isPresent("io.lettuce.core.MaintNotificationsConfig", null)) {
 			// The builder does not copy this option.
@@ -172,7 +222,6 @@ class RedisConnectionConfiguration {
 		return options
 			// Replaying buffered commands after a reconnect could execute them twice.
 			.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS)
-			.timeoutOptions(TimeoutOptions.enabled())
 			// Renewals for many locks can be in flight at the same time.
 			.requestQueueSize(Integer.MAX_VALUE)
 			.socketOptions(socketOptions(properties))
@@ -181,8 +230,7 @@ class RedisConnectionConfiguration {
 			.autoReconnect(true)
 			.suspendReconnectOnProtocolFailure(false)
 			.topologyRefreshOptions(
-					ClusterTopologyRefreshOptions.builder().enablePeriodicRefresh(Duration.ofMinutes(1)).build())
-			.build();
+					ClusterTopologyRefreshOptions.builder().enablePeriodicRefresh(Duration.ofMinutes(1)).build());
 	}
 
 	/** Enables TCP keep-alive, which detects idle connections that are dead. */
@@ -198,10 +246,13 @@ class RedisConnectionConfiguration {
 
 	/** Returns the factory's configuration, for which there is no general getter. */
 	static RedisConfiguration configuration(LettuceConnectionFactory factory) {
-		// The fields of a scoped proxy are not initialized.
-		Object target = (factory instanceof ScopedObject scoped) ? scoped.getTargetObject() : factory;
 		return (RedisConfiguration) Objects
-			.requireNonNull(new DirectFieldAccessor(target).getPropertyValue("configuration"));
+			.requireNonNull(new DirectFieldAccessor(target(factory)).getPropertyValue("configuration"));
+	}
+
+	/** Unwraps a scoped proxy, whose fields are not initialized. */
+	private static LettuceConnectionFactory target(LettuceConnectionFactory factory) {
+		return (factory instanceof ScopedObject scoped) ? (LettuceConnectionFactory) scoped.getTargetObject() : factory;
 	}
 
 	/**
@@ -228,7 +279,11 @@ class RedisConnectionConfiguration {
 		List<String> names = new ArrayList<>(
 				List.of("dlock.database", "dlock.username", "dlock.password", "dlock.ssl.bundle", "dlock.ssl.enabled"));
 		if (nonLettuceClient) {
-			names.add("spring.data.redis.url");
+			if (StringUtils.hasText(binder.bind("spring.data.redis.url", String.class).orElse(""))) {
+				throw DlockProperties.invalid("url", "",
+						"spring.data.redis.url has no effect on dlock, because the application has no Lettuce connection"
+								+ " factory. Set dlock.url, for example to ${spring.data.redis.url}.");
+			}
 			names.add("spring.data.redis.masterreplica.nodes");
 		}
 		for (String name : names) {
@@ -238,6 +293,38 @@ class RedisConnectionConfiguration {
 								+ "dlock.sentinel.nodes or dlock.cluster.nodes as well, or remove it.");
 			}
 		}
+	}
+
+	/**
+	 * Lettuce limits a handshake with the timeout of its URI, which Spring Data sets to
+	 * the command timeout. This factory therefore creates its client from a configuration
+	 * that has the connect timeout instead.
+	 */
+	private static final class DedicatedConnectionFactory extends LateStoppingConnectionFactory {
+
+		private final RotatingCredentials credentials;
+
+		private final LettuceClientConfiguration handshake;
+
+		DedicatedConnectionFactory(RotatingCredentials credentials, LettuceClientConfiguration client,
+				LettuceClientConfiguration handshake) {
+			super(credentials.initial().redis(), client);
+			this.credentials = credentials;
+			this.handshake = handshake;
+		}
+
+		@Override
+		protected AbstractRedisClient createClient() {
+			this.credentials.clientCreated();
+			return new LettuceConnectionFactory(this.credentials.initial().redis(), this.handshake) {
+
+				AbstractRedisClient client() {
+					return createClient();
+				}
+
+			}.client();
+		}
+
 	}
 
 }

@@ -91,7 +91,7 @@ class RedisStoreConfiguration {
 			return "Redis at " + factory.getSocketConfiguration().getSocket();
 		}
 		if (sentinels == null) {
-			return "Redis at %s:%d".formatted(factory.getHostName(), factory.getPort());
+			return "Redis at " + RedisAddress.hostAndPort(factory.getHostName(), factory.getPort());
 		}
 		return "Redis master %s (sentinels: %s)".formatted(sentinels.getMaster(), sentinels.getSentinels());
 	}

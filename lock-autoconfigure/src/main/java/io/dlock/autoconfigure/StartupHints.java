@@ -33,8 +33,8 @@ final class StartupHints {
 
 	private static final Logger logger = LoggerFactory.getLogger(StartupHints.class);
 
-	private static final List<String> REDIS_PROPERTIES = List.of("dlock.host", "dlock.port", "dlock.database",
-			"dlock.username", "dlock.password", "dlock.connect-timeout", "dlock.sentinel.master",
+	private static final List<String> REDIS_PROPERTIES = List.of("dlock.url", "dlock.host", "dlock.port",
+			"dlock.database", "dlock.username", "dlock.password", "dlock.connect-timeout", "dlock.sentinel.master",
 			"dlock.sentinel.nodes", "dlock.sentinel.username", "dlock.sentinel.password", "dlock.cluster.nodes",
 			"dlock.ssl.enabled", "dlock.ssl.bundle", "dlock.replicas.min-acks", "dlock.replicas.ack-timeout");
 

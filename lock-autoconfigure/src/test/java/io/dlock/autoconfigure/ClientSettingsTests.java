@@ -53,6 +53,8 @@ class ClientSettingsTests {
 
 	private static final String THREADS = "dlock needs dedicated threads";
 
+	private static final String ROTATION = "read for each connection, see CredentialRotationTests";
+
 	private static final String UNUSED = "dlock does not use it";
 
 	/** Settings that are not inherited, with the reason. */
@@ -61,6 +63,7 @@ class ClientSettingsTests {
 			Map.entry("disconnectedBehavior", NO_REPLAY), Map.entry("rejectCommandsWhileDisconnected", NO_REPLAY),
 			Map.entry("replayFilter", NO_REPLAY), Map.entry("autoReconnect", RECONNECT),
 			Map.entry("suspendReconnectOnProtocolFailure", RECONNECT), Map.entry("socketOptions", RECONNECT),
+			Map.entry("sslOptions", ROTATION), Map.entry("redisCredentialsProviderFactory", ROTATION),
 			Map.entry("timeoutOptions", "dlock.command-timeout"),
 			Map.entry("reauthenticateBehaviour", "RESP2 subscriptions cannot reauthenticate"),
 			Map.entry("requestQueueSize", "all locks are renewed together"),
@@ -85,7 +88,7 @@ class ClientSettingsTests {
 			Map.entry("shutdownTimeout", "the registry has already stopped"),
 			Map.entry("shutdownQuietPeriod", "the registry has already stopped"));
 
-	private static final Pattern UNUSED_PROPERTIES = Pattern.compile("url|masterreplica.nodes" // rejected
+	private static final Pattern UNUSED_PROPERTIES = Pattern.compile("masterreplica.nodes" // rejected
 			+ "|timeout" // dlock.command-timeout
 			+ "|client-name|client-type|cluster.max-redirects|(jedis|lettuce|listener|repositories)\\..*" // unused
 			+ "|ssl.verify-hostname" // documented

@@ -79,7 +79,7 @@ class DlockPropertiesTests {
 					dlock.cluster.nodes=a:1 dlock.database=1 | dlock.database | 1 | Redis Cluster supports only database 0. Remove this property or dlock.cluster.nodes.
 					dlock.sentinel.master=mymaster | dlock.sentinel.nodes | "" | At least one sentinel node is required when dlock.sentinel.master is set.
 					dlock.host=a:6379 | dlock.host | a:6379 | The value must be a host name or an IP address. Use dlock.port to set the port.
-					dlock.host=redis://a | dlock.host | redis://a | The value must be a host name or an IP address. Use dlock.port to set the port.
+					dlock.host=redis://a | dlock.host | redis://a | The value must be a host name or an IP address. Use dlock.url for a URL.
 					dlock.port=0 | dlock.port | 0 | The port must be between 1 and 65535.
 					dlock.port=65536 | dlock.port | 65536 | The port must be between 1 and 65535.
 					dlock.connect-timeout=0 | dlock.connect-timeout | 0 | The timeout must be at least 1ms.
@@ -94,6 +94,7 @@ class DlockPropertiesTests {
 					dlock.key-prefix= | dlock.key-prefix | "" | The prefix must not be empty or contain braces or whitespace. Use a value such as 'dlock:'.
 					dlock.leader-election.keys[0]=a dlock.leader-election.keys[1]= | dlock.leader-election.keys | "" | A key must not be blank or start with '}'.
 					dlock.leader-election.keys[0]=}a | dlock.leader-election.keys | }a | A key must not be blank or start with '}'.
+					dlock.leader-election.keys=a-${NO_REGION} | dlock.leader-election.keys | a-${NO_REGION} | Define the property or environment variable that it refers to.
 					dlock.instance-id=a\tb | dlock.instance-id | a\tb | The instance ID must not contain whitespace.
 					""")
 	void invalidValueFailsStartup(String settings, String property, String value, String reason) {

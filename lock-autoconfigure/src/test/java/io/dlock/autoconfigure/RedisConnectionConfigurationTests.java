@@ -12,6 +12,8 @@ import io.dlock.LockStoreUnavailableException;
 import io.dlock.internal.store.LockStore;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.ClientOptions.DisconnectedBehavior;
+import io.lettuce.core.RedisCredentials;
+import io.lettuce.core.RedisCredentialsProvider;
 import io.lettuce.core.SslOptions;
 import io.lettuce.core.SslVerifyMode;
 import io.lettuce.core.protocol.ProtocolVersion;
@@ -22,6 +24,7 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.beans.factory.NoSuchBeanDefinitionException;
@@ -90,6 +93,44 @@ class RedisConnectionConfigurationTests {
 		assertRedis(this.withApplicationRedis, server, "dlock.host=127.0.0.1", NOWHERE, "dlock.database=3",
 				"dlock.username=locks", "dlock.password=secret", "dlock.key-prefix=shop:", "spring.data.redis.port=2");
 		assertThat(output).contains("Storing locks in Redis at 127.0.0.1:1, database 3, with key prefix 'shop:'");
+	}
+
+	@ParameterizedTest
+	@CsvSource(delimiter = '|',
+			textBlock = """
+					redis://redis_1 | redis_1 | 6379 | 0 | | | false
+					rediss://app:s%40c+r:t@127.0.0.1:1/4 | 127.0.0.1 | 1 | 4 | app | s@c+r:t | true
+					redis://secret@[::1]:1/ | ::1 | 1 | 0 | | secret | false
+					redis://:secret@a:1 dlock.database=2 dlock.username=app dlock.ssl.enabled=true | a | 1 | 2 | app | secret | true
+					redis://app:@a:1 dlock.password=secret | a | 1 | 0 | app | secret | false
+					""")
+	void urlIsApplied(String settings, String host, int port, int database, String username, String password,
+			boolean ssl) {
+		RedisStandaloneConfiguration server = new RedisStandaloneConfiguration(host, port);
+		server.setDatabase(database);
+		server.setUsername(username);
+		server.setPassword(password);
+		this.withApplicationRedis.withPropertyValues(("dlock.url=" + settings).split(" ")).run((context) -> {
+			assertThat(configuration(context)).isEqualTo(server);
+			assertThat(factory(context).isUseSsl()).isEqualTo(ssl);
+		});
+	}
+
+	@Test
+	void hostCanBeIpv6AddressInBrackets(CapturedOutput output) {
+		assertRedis(this.contexts, new RedisStandaloneConfiguration("::1", 1), "dlock.host=[::1]", NOWHERE);
+		assertThat(output).contains("Redis at [::1]:1");
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "host=redis.${NO_REGION}", "url=redis://redis.${NO_REGION}", "url=${NO_URL}",
+			"sentinel.nodes=a,${NO_REGION}:1", "sentinel.master=${NO_REGION} dlock.sentinel.nodes=a",
+			"cluster.nodes=${NO_NODES}" })
+	void unresolvedPlaceholderInAddressFailsStartupUnlessRedisIsUnused(String settings) {
+		ApplicationContextRunner runner = this.contexts.withPropertyValues(("dlock." + settings).split(" "));
+		runner.run((context) -> DlockPropertiesTests.assertFailure(context, "dlock." + settings.split("=", 2)[0],
+				"unresolved placeholder"));
+		runner.withPropertyValues("dlock.store=memory").run((context) -> assertThat(context).hasNotFailed());
 	}
 
 	@Test
@@ -208,9 +249,8 @@ class RedisConnectionConfigurationTests {
 	/** For example, the factory may trust only a corporate CA. */
 	@Test
 	void applicationFactorySettingsAreInherited() {
-		SslOptions certificates = SslOptions.builder().jdkSslProvider().build();
-		RedisCredentialsProviderFactory credentials = new RedisCredentialsProviderFactory() {
-		};
+		SslOptions certificates = SslOptions.builder().protocols("TLSv1.2").build();
+		RedisCredentialsProviderFactory credentials = credentialsOf("provided");
 		ClientResources network = ClientResources.builder()
 			.socketAddressResolver(mock(SocketAddressResolver.class))
 			.nettyCustomizer(mock(NettyCustomizer.class))
@@ -231,9 +271,9 @@ class RedisConnectionConfigurationTests {
 				assertThat(factory(context).getPort()).isEqualTo(2);
 				assertThat(factory(context).isUseSsl()).isTrue();
 				assertThat(factory(context).getClientConfiguration().getVerifyMode()).isEqualTo(SslVerifyMode.CA);
-				assertThat(factory(context).getClientConfiguration().getRedisCredentialsProviderFactory())
-					.contains(credentials);
-				assertThat(options(context).getSslOptions()).isSameAs(certificates);
+				assertThat(username(context)).isEqualTo("provided");
+				assertThat(options(context).getSslOptions().createSSLParameters().getProtocols())
+					.containsExactly("TLSv1.2");
 				assertThat(options(context).getConfiguredProtocolVersion()).isEqualTo(ProtocolVersion.RESP2);
 				assertThat(resources(context))
 					.returns(network.socketAddressResolver(), ClientResources::socketAddressResolver)
@@ -287,7 +327,8 @@ class RedisConnectionConfigurationTests {
 	@Test
 	void urlOfNonLettuceClientFailsStartup() {
 		this.contexts.withPropertyValues("spring.data.redis.url=redis://a")
-			.run((context) -> DlockPropertiesTests.assertFailure(context, "spring.data.redis.url has no effect"));
+			.run((context) -> DlockPropertiesTests.assertFailure(context, "spring.data.redis.url has no effect",
+					"Set dlock.url"));
 	}
 
 	@Test
@@ -308,8 +349,7 @@ class RedisConnectionConfigurationTests {
 
 	@Test
 	void connectionDetailsOverrideProperties() {
-		RedisCredentialsProviderFactory credentials = new RedisCredentialsProviderFactory() {
-		};
+		RedisCredentialsProviderFactory credentials = credentialsOf("provided");
 		DlockConnectionDetails details = new DlockConnectionDetails() {
 
 			@Override
@@ -333,8 +373,7 @@ class RedisConnectionConfigurationTests {
 			.run((context) -> {
 				assertThat(configuration(context)).isEqualTo(details.getRedisConfiguration());
 				assertThat(factory(context).isUseSsl()).isTrue();
-				assertThat(factory(context).getClientConfiguration().getRedisCredentialsProviderFactory())
-					.contains(credentials);
+				assertThat(username(context)).isEqualTo("provided");
 			});
 	}
 
@@ -419,6 +458,27 @@ class RedisConnectionConfigurationTests {
 			assertThat(configuration(context)).isEqualTo(expected);
 			assertThat(factory(context).isUseSsl()).isFalse();
 		});
+	}
+
+	private static RedisCredentialsProviderFactory credentialsOf(String username) {
+		return new RedisCredentialsProviderFactory() {
+
+			@Override
+			public RedisCredentialsProvider createCredentialsProvider(RedisConfiguration redis) {
+				return RedisCredentialsProvider.from(() -> RedisCredentials.just(username, "secret"));
+			}
+
+		};
+	}
+
+	private static String username(ApplicationContext context) {
+		return factory(context).getClientConfiguration()
+			.getRedisCredentialsProviderFactory()
+			.orElseThrow()
+			.createCredentialsProvider((RedisConfiguration) configuration(context))
+			.resolveCredentials()
+			.block()
+			.getUsername();
 	}
 
 	private static LettuceConnectionFactory factory(ApplicationContext context) {

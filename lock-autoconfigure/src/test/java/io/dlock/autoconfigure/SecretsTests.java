@@ -23,8 +23,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+import org.springframework.boot.actuate.autoconfigure.context.properties.ConfigurationPropertiesReportEndpointAutoConfiguration;
+import org.springframework.boot.actuate.autoconfigure.env.EnvironmentEndpointAutoConfiguration;
+import org.springframework.boot.actuate.context.properties.ConfigurationPropertiesReportEndpoint;
+import org.springframework.boot.actuate.context.properties.ConfigurationPropertiesReportEndpoint.ConfigurationPropertiesBeanDescriptor;
+import org.springframework.boot.actuate.context.properties.ConfigurationPropertiesReportEndpoint.ContextConfigurationPropertiesDescriptor;
+import org.springframework.boot.actuate.env.EnvironmentEndpoint;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
 import org.springframework.boot.logging.LogLevel;
@@ -68,7 +75,7 @@ class SecretsTests {
 		RedisServer redis = redis("--requirepass", SECRET);
 		String[] settings = { "dlock.port=" + redis.port(), "dlock.password=" + SECRET };
 		TestApplication one = this.applications.run(settings);
-		TestApplication two = this.applications.run(settings);
+		TestApplication two = this.applications.run("dlock.url=redis://:" + SECRET + "@" + redis.address());
 		Lease lease = one.locks().obtain("adm").acquire();
 		CompletableFuture<Lease> waiting = two.locks().obtain("adm").acquireAsync();
 		two.events().await("Listening adm");
@@ -130,6 +137,61 @@ class SecretsTests {
 				assertThat(DlockPropertiesTests.analyze(context.getStartupFailure(), setting).getDescription())
 					.doesNotContain(SECRET);
 				assertThat(stackTrace(context.getStartupFailure())).doesNotContain(SECRET);
+			});
+	}
+
+	@ParameterizedTest
+	@CsvSource(delimiter = '|', textBlock = """
+			http://:SECRET@a | must have the form
+			redis://app:SECRET | must have the form
+			redis://app:SECRET/1@a | must have the form
+			redis://a?password=SECRET | must have the form
+			redis://:SECRET@a/first | must have the form
+			redis://:%SECRET@a | %25
+			redis://:SECRET@a:65536 | between 1 and 65535
+			redis://:SECRET@a dlock.host=b | cannot be combined
+			redis://:SECRET@a dlock.sentinel.nodes=b | cannot be combined
+			redis://:SECRET@a dlock.password=SECRET2 | differs from dlock.password
+			redis://:SECRET@a/1 dlock.database=2 | differs from dlock.database
+			rediss://:SECRET@a dlock.ssl.enabled=false | requires TLS
+			redis://:SECRET@a dlock.ttl=soon | dlock.ttl
+			""")
+	void passwordInInvalidUrlIsNotExposed(String url, String reason) {
+		String[] settings = ("dlock.url=" + url.replace("SECRET", SECRET)).split(" ");
+		new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class))
+			.withPropertyValues(settings)
+			.run((context) -> {
+				assertThat(DlockPropertiesTests.analyze(context.getStartupFailure(), settings).getDescription())
+					.contains(reason)
+					.doesNotContain(SECRET);
+				assertThat(stackTrace(context.getStartupFailure())).doesNotContain(SECRET);
+			});
+	}
+
+	@Test
+	void endpointsThatShowValuesHidePasswords() {
+		new ApplicationContextRunner()
+			.withConfiguration(
+					AutoConfigurations.of(DlockAutoConfiguration.class, EnvironmentEndpointAutoConfiguration.class,
+							ConfigurationPropertiesReportEndpointAutoConfiguration.class))
+			.withPropertyValues("dlock.store=memory", "dlock.url=redis://:" + SECRET + "@a", "DLOCK_PASSWORD=" + SECRET,
+					"dlock.sentinel.password=" + SECRET, "management.endpoints.web.exposure.include=*",
+					"management.endpoints.jmx.exposure.include=*", "spring.jmx.enabled=true",
+					"management.endpoint.env.show-values=always", "management.endpoint.configprops.show-values=always")
+			.run((context) -> {
+				ContextConfigurationPropertiesDescriptor beans = context
+					.getBean(ConfigurationPropertiesReportEndpoint.class)
+					.configurationPropertiesWithPrefix("dlock")
+					.getContexts()
+					.get(context.getId());
+				ConfigurationPropertiesBeanDescriptor bean = beans.getBeans().values().iterator().next();
+				assertThat(bean.getProperties() + " " + bean.getInputs()).contains("url=******", "memory")
+					.doesNotContain(SECRET);
+				assertThat(context.getBean(EnvironmentEndpoint.class).environment("(?i)dlock.*").getPropertySources())
+					.flatMap((source) -> source.getProperties().values())
+					.map((value) -> String.valueOf(value.getValue()))
+					.contains("memory", "******")
+					.noneMatch((value) -> value.contains(SECRET));
 			});
 	}
 

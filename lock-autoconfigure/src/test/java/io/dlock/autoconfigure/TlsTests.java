@@ -11,13 +11,27 @@ import io.dlock.LockRegistry;
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
+import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;
 import io.dlock.testing.TestCertificate;
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.SslOptions;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+
+import org.springframework.boot.ssl.SslBundle;
+import org.springframework.boot.ssl.SslBundleKey;
+import org.springframework.boot.ssl.SslBundleRegistry;
+import org.springframework.boot.ssl.SslManagerBundle;
+import org.springframework.boot.ssl.jks.JksSslStoreBundle;
+import org.springframework.boot.ssl.jks.JksSslStoreDetails;
+import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;
@@ -78,6 +92,53 @@ class TlsTests {
 	}
 
 	@Test
+	void reloadedBundleIsUsedForSentinelsAndTheirMaster() throws Exception {
+		try (TcpProxy master = tlsProxy(client, true);
+				RedisServer sentinel = RedisServer.startSentinel("sentinel resolve-hostnames yes",
+						"sentinel announce-hostnames yes",
+						"sentinel monitor mymaster localhost " + master.port() + " 2");
+				TcpProxy front = tlsProxy(client, true)) {
+			front.routeTo(sentinel);
+			// Both the trust store and the key are wrong.
+			TestApplication application = this.applications.run(Stream
+				.concat(Stream.of("dlock.sentinel.nodes=localhost:" + front.port()), bundle(client, server).stream())
+				.toArray(String[]::new));
+			assertRejected(application.locks(), "dlock.ssl.bundle");
+			application.bean(SslBundleRegistry.class).updateBundle("locks", validBundle());
+			application.awaitConnected();
+		}
+	}
+
+	@Test
+	void replacedOptionsOfApplicationClientAreUsed() throws Exception {
+		try (TcpProxy front = tlsProxy(client, true)) {
+			LettuceConnectionFactory factory = this.applications
+				.registerBean(new LettuceConnectionFactory(new RedisStandaloneConfiguration("localhost", front.port()),
+						LettuceClientConfiguration.builder().useSsl().build()));
+			TestApplication application = this.applications.run();
+			assertRejected(application.locks(), "PKIX");
+			SslManagerBundle managers = validBundle().getManagers();
+			((RedisClient) factory.getRequiredNativeClient()).setOptions(ClientOptions.builder()
+				.sslOptions(SslOptions.builder()
+					.keyManager(managers.getKeyManagerFactory())
+					.trustManager(managers.getTrustManagerFactory())
+					.build())
+				.build());
+			application.awaitConnected();
+		}
+	}
+
+	private static SslBundle validBundle() {
+		return SslBundle.of(new JksSslStoreBundle(store(client), store(server)),
+				SslBundleKey.of(TestCertificate.PASSWORD));
+	}
+
+	private static JksSslStoreDetails store(TestCertificate certificate) {
+		return JksSslStoreDetails.forLocation(certificate.store().toUri().toString())
+			.withPassword(TestCertificate.PASSWORD);
+	}
+
+	@Test
 	void handshakeFailureSuggestsRemedy() throws Exception {
 		try (TcpProxy front = tlsProxy(server, false)) {
 			assertRejected("localhost", front.port(), bundle(client, client), "dlock.ssl.bundle");
@@ -110,7 +171,10 @@ class TlsTests {
 	}
 
 	private void assertRejected(String host, int port, List<String> settings, String remedy) {
-		LockRegistry locks = run(host, port, settings);
+		assertRejected(run(host, port, settings), remedy);
+	}
+
+	private static void assertRejected(LockRegistry locks, String remedy) {
 		await().untilAsserted(() -> assertThatExceptionOfType(LockStoreUnavailableException.class)
 			.isThrownBy(() -> locks.obtain("adm").tryLock())
 			.withMessageContaining(remedy));

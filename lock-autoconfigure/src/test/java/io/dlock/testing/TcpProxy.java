@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 
 /**
@@ -28,6 +29,8 @@ public final class TcpProxy implements AutoCloseable {
 	private volatile Direction replies = new Direction();
 
 	private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
+
+	private final AtomicInteger acceptedConnections = new AtomicInteger();
 
 	private volatile boolean rejecting;
 
@@ -58,6 +61,10 @@ public final class TcpProxy implements AutoCloseable {
 	/** Routes new connections to another server, without affecting existing ones. */
 	public void routeTo(RedisServer server) {
 		this.server = server.port();
+	}
+
+	public int acceptedConnections() {
+		return this.acceptedConnections.get();
 	}
 
 	public int port() {
@@ -123,6 +130,7 @@ public final class TcpProxy implements AutoCloseable {
 		try {
 			while (true) {
 				Socket client = this.serverSocket.accept();
+				this.acceptedConnections.incrementAndGet();
 				if (this.rejecting) {
 					closeQuietly(client);
 				}

@@ -57,8 +57,8 @@ final class ClusterConnections extends ConnectionSet {
 
 	/** Opens the connections, blocking until they are established. */
 	ClusterConnections(StoreTimer timer, RedisClusterClient client, RedisStoreSettings settings,
-			Consumer<String> onMessage) {
-		super(timer, connectPubSub(client), onMessage);
+			Duration commandTimeout, Consumer<String> onMessage) {
+		super(timer, commandTimeout, connectPubSub(client), onMessage);
 		this.client = client;
 		this.settings = settings;
 		long now = System.nanoTime();

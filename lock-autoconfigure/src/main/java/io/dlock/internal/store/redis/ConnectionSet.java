@@ -43,6 +43,8 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	private final StoreTimer timer;
 
+	private final Duration commandTimeout;
+
 	private final StatefulRedisPubSubConnection<String, String> pubSub;
 
 	/** Confined to the connector thread. */
@@ -68,8 +70,10 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	private volatile GracePeriod gracePeriod = GracePeriod.NONE;
 
-	ConnectionSet(StoreTimer timer, StatefulRedisPubSubConnection<String, String> pubSub, Consumer<String> onMessage) {
+	ConnectionSet(StoreTimer timer, Duration commandTimeout, StatefulRedisPubSubConnection<String, String> pubSub,
+			Consumer<String> onMessage) {
 		this.timer = timer;
+		this.commandTimeout = commandTimeout;
 		this.pubSub = register(pubSub);
 		pubSub.addListener(new RedisPubSubAdapter<>() {
 
@@ -215,7 +219,7 @@ abstract class ConnectionSet implements AutoCloseable {
 	}
 
 	final Duration timeout() {
-		return this.pubSub.getTimeout();
+		return this.commandTimeout;
 	}
 
 	final StoreTimer timer() {

@@ -11,6 +11,7 @@ import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.StoreTimer;
 import io.lettuce.core.AbstractRedisClient;
+import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisURI;
@@ -40,7 +41,7 @@ final class RedisConnector {
 	private static final Duration MAX_RETRY_INTERVAL = Duration.ofSeconds(30);
 
 	/** Lettuce waits forever if it cannot start a thread for the connection. */
-	private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(20);
+	private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(10);
 
 	/**
 	 * Covers a connection attempt that is in progress. The first one also loads the
@@ -262,7 +263,9 @@ final class RedisConnector {
 
 	private ConnectionSet openWithTimeout(@Nullable MasterConfiguration master) {
 		CompletableFuture<Void> attempt = new CompletableFuture<>();
-		CompletableFuture<Void> unused = this.timer.withTimeout(attempt, ATTEMPT_TIMEOUT).exceptionally((timeout) -> {
+		// An attempt consists of up to five handshakes, two of which discover a cluster.
+		Duration limit = ATTEMPT_TIMEOUT.plus(connectTimeout(this.factory).multipliedBy(5));
+		CompletableFuture<Void> unused = this.timer.withTimeout(attempt, limit).exceptionally((timeout) -> {
 			this.thread.interrupt();
 			return null;
 		});
@@ -274,15 +277,24 @@ final class RedisConnector {
 		}
 	}
 
+	static Duration connectTimeout(LettuceConnectionFactory factory) {
+		return factory.getClientConfiguration()
+			.getClientOptions()
+			.orElseGet(ClientOptions::create)
+			.getSocketOptions()
+			.getConnectTimeout();
+	}
+
 	private ConnectionSet open(@Nullable MasterConfiguration master) {
 		AbstractRedisClient client = this.factory.getRequiredNativeClient();
 		Consumer<String> onMessage = (message) -> ScriptReplies.dispatchNotification(message, this.settings.keys(),
 				this.instanceId, this.listener);
+		Duration timeout = this.factory.getClientConfiguration().getCommandTimeout();
 		if (client instanceof RedisClusterClient clusterClient) {
-			return new ClusterConnections(this.timer, clusterClient, this.settings, onMessage);
+			return new ClusterConnections(this.timer, clusterClient, this.settings, timeout, onMessage);
 		}
 		RedisURI uri = (this.failover != null && master != null) ? this.failover.uri(master) : null;
-		return new ServerConnections(this.timer, (RedisClient) client, uri, this.settings, onMessage);
+		return new ServerConnections(this.timer, (RedisClient) client, uri, this.settings, timeout, onMessage);
 	}
 
 	/**

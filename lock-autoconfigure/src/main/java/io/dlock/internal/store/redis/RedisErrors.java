@@ -50,8 +50,13 @@ final class RedisErrors {
 							+ " in that certificate"),
 			Remedy.forSetup("SUBSCRIBE failed",
 					"if this is a proxy that does not support the command, set dlock.host to Redis itself"),
-			Remedy.forSetup("first byte: |closed prematurely|Connection reset",
+			Remedy.forSetup("first byte: ",
 					"check dlock.host and dlock.port. If the server uses TLS, set dlock.ssl.enabled to true"),
+			Remedy.forSetup("closed prematurely|Connection reset",
+					"check dlock.host and dlock.port. If they lead to a proxy, check that it can reach Redis and"
+							+ " accepts the HELLO command. If the server uses TLS, set dlock.ssl.enabled to true"),
+			Remedy.always("NoClassDefFoundError|NoSuchMethodError|NoSuchFieldError|AbstractMethodError",
+					"the versions of Lettuce and Netty are probably incompatible. Use those that Spring Boot manages"),
 			Remedy.forSetup("timed out after",
 					"if the application's own Redis client connects, its timeouts may be longer."
 							+ " Increase dlock.connect-timeout and dlock.command-timeout"));
@@ -82,7 +87,7 @@ final class RedisErrors {
 		if (cause instanceof RedisCommandExecutionException) {
 			return rejection(String.valueOf(cause.getMessage()));
 		}
-		return cause;
+		return (cause instanceof LinkageError) ? translateReconnectFailure(cause) : cause;
 	}
 
 	/**
@@ -158,11 +163,19 @@ final class RedisErrors {
 
 	/** Returns the distinct messages of a failure and its causes on one line. */
 	static String describe(Throwable failure) {
-		return causes(failure).map((cause) -> Objects.requireNonNullElseGet(cause.getMessage(), cause::toString))
+		return causes(failure).map(RedisErrors::message)
 			.map((message) -> message.replaceAll("\\s+", " "))
+			// Lettuce always prints an address like this, even if its name was resolved.
+			.map((message) -> message.replace("/<unresolved>", ""))
 			.map((message) -> message.replace(CLOSED_BEFORE_HANDSHAKE, "Connection closed prematurely"))
 			.reduce((joined, next) -> joined.contains(next) ? joined : joined + ": " + next)
 			.orElseThrow();
+	}
+
+	/** The message of an error, such as a class name, says nothing without its type. */
+	private static String message(Throwable failure) {
+		String message = failure.getMessage();
+		return (message == null || failure instanceof Error) ? failure.toString() : message;
 	}
 
 	/** Includes suppressed exceptions, where Lettuce puts the errors of single nodes. */

@@ -44,6 +44,9 @@ final class SentinelMonitor {
 
 	private final LettuceConnectionFactory factory;
 
+	/** A copy, because the application may change the configuration that it shares. */
+	private final int database;
+
 	private final RedisCredentialsProvider masterCredentials;
 
 	private final Runnable onMasterChange;
@@ -81,6 +84,7 @@ final class SentinelMonitor {
 			.orElseGet(() -> new RedisCredentialsProviderFactory() {
 			});
 		this.factory = factory;
+		this.database = factory.getDatabase();
 		this.masterCredentials = Objects.requireNonNull(credentials.createCredentialsProvider(configuration));
 		this.onMasterChange = onMasterChange;
 		RedisCredentialsProvider sentinelCredentials = credentials.createSentinelCredentialsProvider(configuration);
@@ -89,7 +93,8 @@ final class SentinelMonitor {
 			RedisURI uri = uri(Objects.requireNonNull(node.getHost()), Objects.requireNonNull(node.getPort()),
 					sentinelCredentials);
 			String sentinel = node.asString();
-			this.pollers.add(new SentinelPoller(() -> (RedisClient) factory.getRequiredNativeClient(), uri, masterName,
+			this.pollers.add(new SentinelPoller(() -> (RedisClient) factory.getRequiredNativeClient(), uri,
+					factory.getClientConfiguration().getCommandTimeout(), masterName,
 					(master) -> handleReport(sentinel, master), (failure) -> handleFailure(sentinel, failure),
 					this::warnOfUnlistedSentinels));
 		}
@@ -103,7 +108,8 @@ final class SentinelMonitor {
 		uri.setSsl(client.isUseSsl());
 		uri.setVerifyPeer(client.getVerifyMode());
 		uri.setStartTls(client.isStartTls());
-		uri.setTimeout(client.getCommandTimeout());
+		uri.setTimeout(RedisConnector.connectTimeout(this.factory)); // limits the
+																		// handshake
 		client.getClientName().ifPresent(uri::setClientName);
 		return uri;
 	}
@@ -111,7 +117,7 @@ final class SentinelMonitor {
 	/** Returns the URI for connections to the given master. */
 	RedisURI uri(MasterConfiguration master) {
 		RedisURI uri = uri(master.host(), master.port(), this.masterCredentials);
-		uri.setDatabase(this.factory.getDatabase());
+		uri.setDatabase(this.database);
 		return uri;
 	}
 

@@ -48,6 +48,8 @@ final class SentinelPoller {
 
 	private final RedisURI sentinel;
 
+	private final Duration commandTimeout;
+
 	private final String masterName;
 
 	private final Consumer<MasterConfiguration> onReport;
@@ -64,10 +66,11 @@ final class SentinelPoller {
 	/** Completes when the connection that was given up last has been closed. */
 	private volatile Future<Void> closed = CompletableFuture.completedFuture(null);
 
-	SentinelPoller(Supplier<RedisClient> client, RedisURI sentinel, String masterName,
+	SentinelPoller(Supplier<RedisClient> client, RedisURI sentinel, Duration commandTimeout, String masterName,
 			Consumer<MasterConfiguration> onReport, Consumer<Throwable> onFailure, IntConsumer onSentinelCount) {
 		this.client = client;
 		this.sentinel = sentinel;
+		this.commandTimeout = commandTimeout;
 		this.masterName = masterName;
 		this.onReport = onReport;
 		this.onFailure = onFailure;
@@ -124,7 +127,8 @@ final class SentinelPoller {
 				.connectAsync(StringCodec.UTF8, this.sentinel)
 				.toCompletableFuture();
 			try {
-				poll(new RedisSentinelAsyncCommandsImpl<>(await(connection, CONNECT_TIMEOUT), StringCodec.UTF8));
+				poll(new RedisSentinelAsyncCommandsImpl<>(
+						await(connection, CONNECT_TIMEOUT.plus(this.sentinel.getTimeout())), StringCodec.UTF8));
 				return new RedisConnectionException("the store was stopped");
 			}
 			finally {
@@ -163,7 +167,7 @@ final class SentinelPoller {
 	private MasterConfiguration readAddress(RedisSentinelAsyncCommands<String, String> commands)
 			throws ExecutionException, InterruptedException {
 		InetSocketAddress address = (InetSocketAddress) await(commands.getMasterAddrByName(this.masterName),
-				this.sentinel.getTimeout());
+				this.commandTimeout);
 		if (address == null) {
 			throw new RedisConnectionException("it does not monitor a master named '" + this.masterName + "'");
 		}
@@ -178,7 +182,7 @@ final class SentinelPoller {
 	private long readEpoch(RedisSentinelAsyncCommands<String, String> commands)
 			throws ExecutionException, InterruptedException {
 		try {
-			Map<String, String> state = await(commands.master(this.masterName), this.sentinel.getTimeout());
+			Map<String, String> state = await(commands.master(this.masterName), this.commandTimeout);
 			this.onSentinelCount.accept(1 + Integer.parseInt(state.getOrDefault("num-other-sentinels", "0")));
 			String epoch = state.get("config-epoch");
 			return (epoch != null) ? Long.parseLong(epoch) : MasterConfiguration.UNKNOWN_EPOCH;

@@ -1,5 +1,6 @@
 package io.dlock.internal.store.redis;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -34,8 +35,8 @@ final class ServerConnections extends ConnectionSet {
 	 * @param uri the server to connect to, or {@code null} for the client's default
 	 */
 	ServerConnections(StoreTimer timer, RedisClient client, @Nullable RedisURI uri, RedisStoreSettings settings,
-			Consumer<String> onMessage) {
-		super(timer, connectPubSub(client, uri), onMessage);
+			Duration commandTimeout, Consumer<String> onMessage) {
+		super(timer, commandTimeout, connectPubSub(client, uri), onMessage);
 		try {
 			this.connection = connect(client, uri);
 			this.replicationBarrier = (settings.minAcks() > 0)

@@ -31,10 +31,10 @@ class ConnectionSetTests {
 	@Test
 	void closeFailsDelayedAcquisitionAsNotSent() {
 		StatefulRedisPubSubConnection<String, String> pubSub = mock();
-		given(pubSub.getTimeout()).willReturn(Duration.ofMinutes(1));
 		given(pubSub.closeAsync()).willReturn(CompletableFuture.completedFuture(null));
 		ConnectionSet connections = mock(ConnectionSet.class,
-				withSettings().useConstructor(this.timer, pubSub, null).defaultAnswer(CALLS_REAL_METHODS));
+				withSettings().useConstructor(this.timer, Duration.ofMinutes(1), pubSub, null)
+					.defaultAnswer(CALLS_REAL_METHODS));
 		connections.delayAcquisitionsUntil(System.nanoTime() + Duration.ofSeconds(5).toNanos());
 		CompletableFuture<List<Object>> acquisition = connections.run(LockScript.ACQUIRE, new String[] { "key" },
 				"a:1");

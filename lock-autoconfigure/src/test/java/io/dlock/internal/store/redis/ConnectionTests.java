@@ -105,7 +105,8 @@ class ConnectionTests extends RedisTestSupport {
 		caller.start();
 		caller.join();
 		await().until(() -> listener.causes().size() > 2);
-		assertThat(listener.causes()).allSatisfy((cause) -> assertThat(cause).hasMessage("of another version"));
+		assertThat(listener.causes()).allSatisfy((cause) -> assertThat(cause)
+			.hasMessageContainingAll("NoSuchMethodError: of another version", "Lettuce and Netty"));
 		assertThat(seen.get()).isNull();
 		assertThat(loader.get()).isSameAs(RedisLockStore.class.getClassLoader());
 	}

@@ -1,5 +1,7 @@
 package io.dlock.internal.store.redis;
 
+import java.util.List;
+
 import io.dlock.internal.store.CommandRejectedException;
 import io.dlock.internal.store.CorruptLockDataException;
 import io.lettuce.core.RedisCommandExecutionException;
@@ -51,7 +53,23 @@ class RedisErrorsTests {
 				new RedisConnectionException("Connection closed prematurely"));
 		assertThat(RedisErrors.translateConnectFailure(failure, ""))
 			.hasMessage("Unable to connect to a:1: Connection closed prematurely: "
-					+ "check dlock.host and dlock.port. If the server uses TLS, set dlock.ssl.enabled to true");
+					+ "check dlock.host and dlock.port. If they lead to a proxy, check that it can reach Redis and"
+					+ " accepts the HELLO command. If the server uses TLS, set dlock.ssl.enabled to true");
+	}
+
+	@Test
+	void translateConnectFailureDoesNotSuggestDnsFailure() {
+		Throwable failure = new RedisConnectionException("Unable to connect to 127.0.0.1/<unresolved>:6379");
+		assertThat(RedisErrors.translateConnectFailure(failure, "")).hasMessage("Unable to connect to 127.0.0.1:6379");
+	}
+
+	@Test
+	void linkageErrorIsReportedWithItsType() {
+		Throwable error = new NoClassDefFoundError("io/netty/channel/IoHandler");
+		assertThat(List.of(RedisErrors.translate(error),
+				RedisErrors.translateReconnectFailure(new RedisConnectionException("Unable to connect", error))))
+			.allSatisfy((failure) -> assertThat(failure)
+				.hasMessageContainingAll("NoClassDefFoundError: io/netty/channel/IoHandler", "Lettuce and Netty"));
 	}
 
 	@Test

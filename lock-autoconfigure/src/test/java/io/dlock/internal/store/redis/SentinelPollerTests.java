@@ -43,7 +43,7 @@ class SentinelPollerTests {
 				RedisClient client = RedisClient.create(this.resources)) {
 			CompletableFuture<MasterConfiguration> report = new CompletableFuture<>();
 			SentinelPoller poller = new SentinelPoller(() -> client, RedisURI.create(sentinel.host(), sentinel.port()),
-					"mymaster", report::complete, (failure) -> {
+					Duration.ofMinutes(1), "mymaster", report::complete, (failure) -> {
 					}, (sentinels) -> {
 					});
 			poller.start();
