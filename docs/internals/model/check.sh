@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks the model of the lock protocol (dlock.pml). Needs spin and a C compiler.
 #
-# Usage: check.sh [substring of the run names to select]
+# Usage: check.sh [substring of the names of the configurations or rules to select]
 #
 # "holds" explores every state within the bounds of a run and must find no violation.
 # "breaks" reruns the preceding configuration without one rule and must violate the given property.
@@ -12,6 +12,7 @@ model=$(cd "$(dirname "$0")" && pwd)/dlock.pml
 work=$(mktemp -d) && cd "$work" || exit 1
 trap 'rm -rf "$work"' EXIT
 unexpected=0
+configuration=
 flags=
 
 # Prints the number of the violated property, or "none" after an exhaustive search.
@@ -32,10 +33,10 @@ search() { # flags
 }
 
 run() { # kind, name, flags, expected property
-    [[ $2 == *"$only"* ]] || return 0
+    [[ $configuration == *"$only"* || $2 == *"$only"* ]] || return 0
     local started=$SECONDS found
     found=$(search "$3")
-    printf '%-6s %-24s violated property: %s (%d s)\n' "$1" "$2" "$found" $((SECONDS - started))
+    printf '%-6s %-30s violated property: %s (%d s)\n' "$1" "$2" "$found" $((SECONDS - started))
     if [[ $found != "$4" ]]; then
         echo "       ^ expected: $4"
         unexpected=$((unexpected + 1))
@@ -43,6 +44,7 @@ run() { # kind, name, flags, expected property
 }
 
 holds() { # name, flags
+    configuration=$1
     flags=$2
     run holds "$1" "$flags" none
 }
@@ -88,6 +90,28 @@ breaks second-request 8
 breaks polling 8
 holds  lost-notification "-DPROMPT -DNOTIFIES -DTTL=3 -DNOTIFICATION_LOSSES -DNO_TIMEOUTS -DIDLE_MAX=1"
 holds  dead-holder "-DPROMPT -DNOTIFIES -DTTL=3 -DCRASH -DIDLE_MAX=3"
+
+# Semaphores and read-write locks. LIMITS has one digit per instance: 0 for a writer, 9 for a reader, or its permits.
+holds  shared-permits "-DLIMITS=222 -DINSTANCES=3 -DIDS=1 -DEND=3"
+breaks limit 1
+breaks rejoin-limit 10
+holds  shared-readers "-DLIMITS=990 -DINSTANCES=3 -DIDS=1 -DEND=2"
+breaks last-member 1
+breaks shared-queue 6
+holds  shared-different-limits "-DLIMITS=12 -DEND=4"
+holds  shared-losses "-DLIMITS=90 -DEND=4 -DIDS=1 -DLOSSES -DREORDERING -DCRASH"
+breaks new-member-ttl 1
+holds  shared-reordering "-DLIMITS=90 -DEND=5 -DIDS=1 -DREORDERING -DNOTIFIES"
+breaks repeated-request 1
+holds  shared-late-renewals "-DLIMITS=22 -DEND=4 -DIDS=1 -DREORDERING -DNOTIFIES -DREVOCATIONS=1"
+breaks release-after-renewal 5
+breaks closed-group 9
+holds  shared-failover "-DLIMITS=12 -DEND=4 -DIDS=1 -DFAILOVERS=1"
+holds  shared-grace-period "-DLIMITS=12 -DEND=4 -DIDS=1 -DGRACE -DREVOCATIONS=1"
+holds  shared-grace-failover "-DLIMITS=90 -DEND=4 -DIDS=1 -DGRACE -DFAILOVERS=1"
+holds  shared-hand-over "-DLIMITS=990 -DINSTANCES=3 -DIDS=1 -DEND=3 -DPROMPT -DNOTIFIES -DTTL=3"
+breaks full-handover 8
+breaks handover-after-waiter 8
 
 ((unexpected == 0)) && echo "All as expected" || echo "$unexpected unexpected results"
 exit $((unexpected > 0))

@@ -33,10 +33,15 @@
 #ifndef IDLE_MAX
 #define IDLE_MAX 0          /* the bound for property 8, in ticks */
 #endif
+#ifndef LIMITS
+#define LIMITS 0            /* one decimal digit per instance: 0 for an exclusive lock, 9 for a read lock, or a number of permits */
+#endif
 
 #define IN_FLIGHT  2        /* maximum number of in-flight commands and replies per instance */
 #define OWNER(id)  (((id) - 1) / IDS)     /* ids are numbers from 1, and 0 is none */
 #define BIT(id)    (1 << (((id) - 1) % IDS))
+#define LIMIT(n)   (LIMITS / ((n) == INSTANCES - 1 -> 1 : ((n) == INSTANCES - 2 -> 10 : 100)) % 10)
+#define GROUP      255                    /* the holder of a lock that shared grants hold together */
 
 mtype = { ACQUIRE, RENEW, RELEASE, GRANTED, QUEUED, RENEWED, LOST };
 
@@ -48,6 +53,8 @@ bool isRevoked;
 byte fence;
 byte queue[INSTANCES * IDS], queueLength; /* the waiting grants in order, and their count */
 byte seenAt[INSTANCES * IDS];             /* by id - 1 */
+byte memberUntil[INSTANCES * IDS];        /* the expiry of each member of the group, by id - 1, or 0 */
+byte members;                             /* their count */
 
 /* The network. Commands and replies consist of a kind, an id, the send time and a token. */
 chan commands[INSTANCES] = [IN_FLIGHT] of { mtype, byte, byte, byte };
@@ -62,16 +69,17 @@ byte validUntil[INSTANCES];               /* 0: the lease has expired */
 bool hasCrashed;                          /* only instance 0 can crash */
 #ifdef PROMPT
 bool mustPoll[INSTANCES];
-byte idle;                                /* ticks for which the lock has been free despite waiters */
+byte idle;                                /* ticks for which the lock has had room for its waiters */
 #endif
 
 /* Ghost state, used only by the properties */
 bool hasLostData;
+bool hasJoinedOldGroup;                   /* a request has received the token of a group that data loss brought back */
 byte newestToken;                         /* the last token that was issued */
 
 /* The fields of the message being handled, and scratch variables. They are not part of the state. */
 hidden mtype kind;
-hidden byte id, sentAt, messageToken, first, i, j, k;
+hidden byte id, sentAt, messageToken, first, ahead, until, room, i, j, k;
 
 #define PROPERTY(number, holds)  if :: holds :: else -> printf("@%d violates property %d\n", now, number); assert(false) fi
 
@@ -79,26 +87,39 @@ hidden byte id, sentAt, messageToken, first, i, j, k;
 #define VALID(n)   (ALIVE(n) && token[n] && now < validUntil[n])
 #define HAS_CAPACITY(n)    (len(commands[n]) + len(replies[n]) < IN_FLIGHT)
 #define SEEN(id)   (now < seenAt[(id) - 1] + TTL)
+#define IS_MEMBER(id)  memberUntil[(id) - 1]
 #define IS_REQUESTING(n)  (commands[n]??[ACQUIRE,_,_,_] || replies[n]??[GRANTED,_,_,_] || replies[n]??[QUEUED,_,_,_])
 
 /* ============================================================== Properties */
 
-/* Sets j to the number of valid leases. */
+/* Sets j to the number of valid leases, and room to their greatest limit. That is 0 if one is exclusive or their tokens differ. */
 inline count_valid() {
-  i = 0; j = 0;
-  do :: i < INSTANCES -> if :: VALID(i) -> j++ :: else fi; i++ :: else -> break od
+  i = 0; j = 0; room = 0;
+  do
+  :: i < INSTANCES ->
+     if
+     :: VALID(i) && !j -> j++; room = LIMIT(i); k = token[i]
+     :: VALID(i) && j -> j++; room = (room && LIMIT(i) && token[i] == k -> (LIMIT(i) > room -> LIMIT(i) : room) : 0)
+     :: else
+     fi;
+     i++
+  :: else -> break
+  od
 }
 
 /* If Redis holds a grant that its instance has abandoned, a message that leads to its release must be in flight. */
 inline check_abandoned_grant() {
 #ifdef NOTIFIES
-  if
-  :: lock && ALIVE(OWNER(lock)) && currentId[OWNER(lock)] != lock ->
-     k = OWNER(lock);
-     PROPERTY(5, ((notifications[k] & BIT(lock)) || commands[k]??[RELEASE,eval(lock),_,_] ||
-                 replies[k]??[GRANTED,eval(lock),_,_] || replies[k]??[QUEUED,eval(lock),_,_]))
-  :: else
-  fi;
+  j = 1;
+  do
+  :: j <= INSTANCES * IDS ->
+     k = OWNER(j);
+     PROPERTY(5, (!(lock == j || IS_MEMBER(j)) || !ALIVE(k) || currentId[k] == j || (notifications[k] & BIT(j)) ||
+                 commands[k]??[RELEASE,eval(j),_,_] || replies[k]??[GRANTED,eval(j),_,_] || replies[k]??[QUEUED,eval(j),_,_] ||
+                 (IS_MEMBER(j) && replies[k]??[RENEWED,eval(j),_,_])));
+     j++
+  :: else -> break
+  od;
 #endif
   skip
 }
@@ -106,7 +127,12 @@ inline check_abandoned_grant() {
 /* ============================================================== Redis: the scripts */
 
 inline free_lock() {
-  lock = 0; lockToken = 0; lockExpires = 0; isRevoked = false
+  lock = 0; lockToken = 0; lockExpires = 0; isRevoked = false;
+  do
+  :: members -> i = 0; do :: !memberUntil[i] -> i++ :: else -> break od; memberUntil[i] = 0; members--
+  :: else -> break
+  od;
+  skip
 }
 
 inline grant(grantee) {
@@ -116,6 +142,41 @@ inline grant(grantee) {
   newestToken = fence;
   lock = grantee; lockToken = fence; lockExpires = now + TTL; isRevoked = false;
   printf("@%d Redis grants id %d, token %d\n", now, grantee, fence)
+}
+
+/* Rule: a shared request joins a group only if it has fewer members than the request's limit. */
+#ifdef WITHOUT_LIMIT
+#define IS_BELOW_LIMIT(id)  LIMIT(OWNER(id))
+#else
+#define IS_BELOW_LIMIT(id)  (members < LIMIT(OWNER(id)))
+#endif
+/* Rule: no request joins a revoked group. */
+#ifdef WITHOUT_CLOSED_GROUP
+#define IS_OPEN_GROUP  (lock == GROUP)
+#else
+#define IS_OPEN_GROUP  (lock == GROUP && !isRevoked)
+#endif
+#define HAS_ROOM(id)  (!lock || (IS_OPEN_GROUP && IS_BELOW_LIMIT(id)))
+
+/* Adds a member to the group, or extends it. The group has no expiry of its own. */
+inline join(member, expiry) {
+  if
+  :: !IS_MEMBER(member) -> members++; PROPERTY(9, !isRevoked); printf("@%d id %d joins the group\n", now, member)
+  :: else
+  fi;
+  if :: memberUntil[member - 1] < expiry -> memberUntil[member - 1] = expiry :: else fi;
+  lockExpires = 0
+}
+
+/* Rule: a group holds the lock until its last member has left or expired. */
+#ifdef WITHOUT_LAST_MEMBER
+#define HAS_GROUP_ENDED  true
+#else
+#define HAS_GROUP_ENDED  !members
+#endif
+inline leave(member) {
+  memberUntil[member - 1] = 0; members--;
+  if :: HAS_GROUP_ENDED -> free_lock() :: else fi
 }
 
 inline notify(grantee) {
@@ -146,19 +207,28 @@ inline dequeue(position) {
 #define IS_ELIGIBLE(id)  SEEN(id)
 #endif
 
-/* Hands the lock over to the first waiter. The requester needs no notification. */
+/* Grants the lock to the waiters in order, until one has no room. The requester needs no notification. */
 inline hand_over(requester) {
-  free_lock();
   do
-  :: queueLength && !lock ->
-     first = queue[0];
+  :: queueLength && (HAS_ROOM(queue[0]) || (lock == GROUP && !IS_ELIGIBLE(queue[0]))) ->
+     first = queue[0]; until = seenAt[first - 1] + TTL;
      PROPERTY(7, !IS_ELIGIBLE(first) || ALIVE(OWNER(first)) || SEEN(first));
      if
-     :: IS_ELIGIBLE(first) -> dequeue(0); grant(first); if :: first != requester -> notify(first) :: else fi
+     :: IS_ELIGIBLE(first) ->
+        dequeue(0);
+        if :: !lock -> grant((LIMIT(OWNER(first)) -> GROUP : first)) :: else fi;
+        if :: lock == GROUP -> join(first, until); hasJoinedOldGroup = hasJoinedOldGroup || lockToken != newestToken :: else fi;
+        PROPERTY(2, !hasJoinedOldGroup || hasLostData);
+        if :: first != requester -> notify(first) :: else fi;
+#ifdef WITHOUT_FULL_HANDOVER              /* Rule: a handover serves every waiter that has room, not only the first. */
+        break;
+#endif
+        skip
      :: else -> dequeue(0)
      fi
   :: else -> break
-  od
+  od;
+  skip
 }
 
 inline enqueue() {
@@ -168,22 +238,37 @@ inline enqueue() {
 }
 
 inline acquire(n) {
+  /* The live waiter at the head of the queue, which this request must not overtake. */
+  ahead = (lock != id && !IS_MEMBER(id) && queueLength && queue[0] != id && SEEN(queue[0]) -> queue[0] : 0);
   if
   :: lock == id ->
 #ifndef WITHOUT_NEW_TTL                   /* Rule: a request by the holder restarts the TTL. */
      lockExpires = now + TTL;
 #endif
      skip
+  :: IS_MEMBER(id) ->
+#ifndef WITHOUT_NEW_MEMBER_TTL            /* Rule: so does a request by a member. */
+     join(id, now + TTL);
+#endif
+     skip
+  :: lock == GROUP && !IS_MEMBER(id) ->
+#ifdef WITHOUT_SHARED_QUEUE               /* Rule: a shared request does not overtake waiters, even if it has room. */
+     if :: HAS_ROOM(id) -> join(id, now + TTL) :: else -> enqueue() fi
+#else
+     enqueue(); hand_over(id)
+#endif
   :: !lock ->
 #ifdef WITHOUT_QUEUE                      /* Rule: a request does not overtake waiters. */
-     PROPERTY(6, !queueLength || !SEEN(queue[0]) || queue[0] == id);
      grant(id)
 #else
      enqueue(); hand_over(id)
 #endif
   :: else -> enqueue()
   fi;
-  if :: lock == id -> replies[n]!GRANTED,id,sentAt,lockToken :: else -> replies[n]!QUEUED,id,0,0 fi
+  if
+  :: lock == id || IS_MEMBER(id) -> PROPERTY(6, !ahead || IS_MEMBER(ahead)); replies[n]!GRANTED,id,sentAt,lockToken
+  :: else -> replies[n]!QUEUED,id,0,0
+  fi
 }
 
 /* Rule: a release ends only its own grant. */
@@ -195,7 +280,14 @@ inline acquire(n) {
 inline release() {
   find_in_queue();
   if :: k < queueLength -> dequeue(k) :: else fi;
-  if :: HOLDS_LOCK -> hand_over(0) :: else fi
+  if
+  :: lock != GROUP && HOLDS_LOCK -> free_lock(); hand_over(0)
+  :: IS_MEMBER(id) -> leave(id); hand_over(0)
+#ifndef WITHOUT_HANDOVER_AFTER_WAITER     /* Rule: a waiter that leaves can make room for the shared requests behind it. */
+  :: lock == GROUP && !IS_MEMBER(id) -> hand_over(0)
+#endif
+  :: else
+  fi
 }
 
 /* Rule: a renewal compares id and token. If Redis knows only smaller tokens, it lost the grant, which is restored. */
@@ -204,10 +296,11 @@ inline release() {
 #else
 #define GRANT_WAS_LOST  (fence < messageToken)
 #endif
+#define HOLDER  (LIMIT(OWNER(id)) -> GROUP : id)
 #ifdef WITHOUT_TOKEN
-#define IS_SAME_GRANT  (lock == id)
+#define IS_SAME_GRANT  (lock == HOLDER)
 #else
-#define IS_SAME_GRANT  (lock == id && lockToken == messageToken)
+#define IS_SAME_GRANT  (lock == HOLDER && lockToken == messageToken)
 #endif
 /* Just after a Sentinel failover, a renewal also restores an expired lock if no later grant exists. GRACE always allows that. */
 #ifdef GRACE
@@ -215,12 +308,25 @@ inline release() {
 #else
 #define MISSED_RENEWALS  false
 #endif
+/* Rule: a missing member rejoins only if there is room, except just after a Sentinel failover. */
+#if defined(GRACE) || defined(WITHOUT_REJOIN_LIMIT)
+#define MAY_REJOIN  true
+#else
+#define MAY_REJOIN  IS_BELOW_LIMIT(id)
+#endif
 inline renew(n) {
   if
-  :: (IS_SAME_GRANT && !isRevoked) || GRANT_WAS_LOST || MISSED_RENEWALS ->
-     PROPERTY(3, messageToken == newestToken || !VALID(n));
+  :: !(IS_SAME_GRANT && !isRevoked) && (GRANT_WAS_LOST || MISSED_RENEWALS) -> free_lock(); lock = HOLDER; lockToken = messageToken
+  :: else
+  fi;
+  if
+  :: IS_SAME_GRANT && !isRevoked && (lock != GROUP || IS_MEMBER(id) || MAY_REJOIN) ->
+     PROPERTY(3, messageToken == newestToken || !VALID(n) || hasJoinedOldGroup);
      if :: fence < messageToken -> fence = messageToken :: else fi;
-     lock = id; lockToken = messageToken; lockExpires = now + TTL; isRevoked = false;
+     if :: lock == GROUP -> join(id, now + TTL) :: else -> lockToken = messageToken; lockExpires = now + TTL fi;
+#ifndef GRACE
+     PROPERTY(10, members <= LIMIT(0) || members <= LIMIT(1) || members <= LIMIT(INSTANCES - 1));
+#endif
      replies[n]!RENEWED,id,sentAt,0
   :: else -> replies[n]!LOST,id,0,0
   fi
@@ -270,11 +376,17 @@ inline start_lease(n) {
      token[n] = messageToken; validUntil[n] = LEASE_START + TTL;
      printf("@%d instance %d holds the lock until %d, id %d, token %d\n", now, n, validUntil[n], id, messageToken);
      count_valid();
-     PROPERTY(1, j == 1 || hasLostData);
+     PROPERTY(1, j == 1 || j <= room || hasLostData);
 #ifdef PROMPT
      idle = 0;
 #endif
      skip
+  :: now >= LEASE_START + TTL && LIMIT(n) ->
+#ifdef WITHOUT_REPEATED_REQUEST           /* Rule: a shared request has one id, so an expired grant is requested again, not released. */
+     send_release(n); idsUsed[n]--
+#else
+     send_acquire(n)
+#endif
   :: else -> send_release(n)
   fi
 }
@@ -298,6 +410,9 @@ inline receive(n) {
   :: id != currentId[n] ->
 #ifndef WITHOUT_SECOND_RELEASE            /* Rule: an abandoned id is released again when Redis reports it. */
      if :: kind == GRANTED || kind == QUEUED -> commands[n]!RELEASE,id,0,0 :: else fi;
+#endif
+#ifndef WITHOUT_RELEASE_AFTER_RENEWAL     /* Rule: a late renewal can rejoin the group, so its reply triggers another release. */
+     if :: LIMIT(n) && (kind == RENEWED || kind == LOST) -> commands[n]!RELEASE,id,0,0 :: else fi;
 #endif
      skip
   :: id == currentId[n] && kind == GRANTED && !token[n] -> start_lease(n)
@@ -389,7 +504,12 @@ active [INSTANCES] proctype Connection() {
 /* Expired times are normalized to 0 to reduce the state space. */
 inline tick() {
   now++;
-  if :: lock && now >= lockExpires -> free_lock() :: else fi;
+  if :: lock && lock != GROUP && now >= lockExpires -> free_lock() :: else fi;
+  k = 1;
+  do
+  :: k <= INSTANCES * IDS -> if :: IS_MEMBER(k) && now >= memberUntil[k - 1] -> leave(k) :: else fi; k++
+  :: else -> break
+  od;
   i = 0;
   do
   :: i < INSTANCES ->
@@ -419,20 +539,20 @@ inline clear_stale_times(channel) {
 #ifdef PROMPT
 #define IS_IDLE(n)  (empty(commands[n]) && (!ALIVE(n) || (empty(replies[n]) && !notifications[n] && \
                                !(mustPoll[n] && currentId[n] && !token[n]) && (!token[n] || validUntil[n]))))
-#define IS_QUIET  (IS_IDLE(0) && IS_IDLE(1))
+#define IS_QUIET  (IS_IDLE(0) && IS_IDLE(1) && IS_IDLE(INSTANCES - 1))
 inline measure_idle_time() {
   count_valid();
   i = 0; k = 0;
   do
   :: i < INSTANCES ->
-     if :: ALIVE(i) && currentId[i] && !token[i] -> k++ :: else fi;
+     if :: ALIVE(i) && currentId[i] && !token[i] -> k++; room = (LIMIT(i) < room -> LIMIT(i) : room) :: else fi;
 #ifndef WITHOUT_POLLING                   /* Rule: a waiter polls even without a notification. */
      mustPoll[i] = ALIVE(i) && currentId[i] && !token[i];
 #endif
      i++
   :: else -> break
   od;
-  if :: k && !j -> idle++ :: else -> idle = 0 fi;
+  if :: k && (!j || j < room) -> idle++ :: else -> idle = 0 fi;
   PROPERTY(8, idle <= IDLE_MAX)
 }
 #else
@@ -454,21 +574,22 @@ active proctype Crash() {
 
 #if FAILOVERS > 0
 byte failovers, oldLock, oldToken, oldExpires, oldFence, oldQueueLength, oldQueue[INSTANCES * IDS], oldSeenAt[INSTANCES * IDS];
+byte oldMembers, oldMemberUntil[INSTANCES * IDS];
 bool wasRevoked, isReplicated;
 active proctype Replica() {
   do
   :: d_step { !isReplicated ->
        isReplicated = true;
        oldLock = lock; oldToken = lockToken; oldExpires = lockExpires; wasRevoked = isRevoked; oldFence = fence;
-       oldQueueLength = queueLength; i = 0;
-       do :: i < INSTANCES * IDS -> oldQueue[i] = queue[i]; oldSeenAt[i] = seenAt[i]; i++ :: else -> break od;
+       oldQueueLength = queueLength; oldMembers = members; i = 0;
+       do :: i < INSTANCES * IDS -> oldQueue[i] = queue[i]; oldSeenAt[i] = seenAt[i]; oldMemberUntil[i] = memberUntil[i]; i++ :: else -> break od;
        i = 0 }
   :: d_step { failovers < FAILOVERS && now < END ->
        printf("@%d Redis falls back to id %d, fence %d\n", now, oldLock, oldFence);
        failovers++; isReplicated = true; hasLostData = true;
        lock = oldLock; lockToken = oldToken; lockExpires = oldExpires; isRevoked = wasRevoked; fence = oldFence;
-       queueLength = oldQueueLength; i = 0;
-       do :: i < INSTANCES * IDS -> queue[i] = oldQueue[i]; seenAt[i] = oldSeenAt[i]; i++ :: else -> break od;
+       queueLength = oldQueueLength; members = oldMembers; i = 0;
+       do :: i < INSTANCES * IDS -> queue[i] = oldQueue[i]; seenAt[i] = oldSeenAt[i]; memberUntil[i] = oldMemberUntil[i]; i++ :: else -> break od;
        tick() }
   od
 }
@@ -483,9 +604,10 @@ active proctype Operator() {
   :: d_step { lock && !isRevoked && revocations < REVOCATIONS -> printf("@%d id %d is revoked\n", now, lock);
        revocations++;
 #ifdef WITHOUT_WAITING                    /* Rule: a revoked lock stays taken until it is released or expires. */
-       hand_over(0);
+       free_lock(); hand_over(0);
 #else
-       isRevoked = true; notify(lock);
+       isRevoked = true; k = 1;
+       do :: k <= INSTANCES * IDS -> if :: lock == k || IS_MEMBER(k) -> notify(k) :: else fi; k++ :: else -> break od;
 #endif
        check_abandoned_grant() }
   od
