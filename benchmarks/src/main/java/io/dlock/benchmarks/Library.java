@@ -76,20 +76,27 @@ public enum Library {
 	}
 
 	private static LockClient dlock(int port) {
-		ConfigurableApplicationContext context = new SpringApplicationBuilder(Application.class)
-			.web(WebApplicationType.NONE)
-			.run("--spring.main.banner-mode=off", "--dlock.store=redis",
-					"--spring.autoconfigure.exclude=" + DataSourceAutoConfiguration.class.getName(),
-					"--dlock.host=" + HOST, "--dlock.port=" + port, "--dlock.ttl=" + TTL.toMillis() + "ms");
+		ConfigurableApplicationContext context = startDlock(port);
 		return new LockClient(context.getBean(LockRegistry.class)::obtain, context::close);
 	}
 
+	static ConfigurableApplicationContext startDlock(int port) {
+		return new SpringApplicationBuilder(Application.class).web(WebApplicationType.NONE)
+			.run("--spring.main.banner-mode=off", "--dlock.store=redis",
+					"--spring.autoconfigure.exclude=" + DataSourceAutoConfiguration.class.getName(),
+					"--dlock.host=" + HOST, "--dlock.port=" + port, "--dlock.ttl=" + TTL.toMillis() + "ms");
+	}
+
 	private static LockClient redisson(int port, boolean fair) {
+		RedissonClient client = startRedisson(port);
+		return new LockClient(fair ? client::getFairLock : client::getLock, client::shutdown);
+	}
+
+	static RedissonClient startRedisson(int port) {
 		Config config = new Config();
 		config.setLockWatchdogTimeout(TTL.toMillis());
 		config.useSingleServer().setAddress("redis://" + HOST + ":" + port);
-		RedissonClient client = Redisson.create(config);
-		return new LockClient(fair ? client::getFairLock : client::getLock, client::shutdown);
+		return Redisson.create(config);
 	}
 
 	private static LockClient springIntegration(int port, boolean pubSub) {
