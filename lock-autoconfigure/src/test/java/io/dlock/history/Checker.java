@@ -10,7 +10,9 @@ import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiFunction;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -30,8 +32,8 @@ public final class Checker {
 	private static final long MAX_HEAP_GROWTH_BYTES = 16 * 1024 * 1024;
 
 	private static final List<BiFunction<History, Limits, Stream<Violation>>> CHECKS = List.of(Checker::exclusion,
-			Checker::deadline, Checker::tokens, Checker::events, Checker::waiting, Checker::timeouts, Checker::outage,
-			Checker::leftovers, Checker::resourceUse, Checker::unexpected);
+			Checker::limit, Checker::deadline, Checker::tokens, Checker::events, Checker::waiting, Checker::timeouts,
+			Checker::outage, Checker::leftovers, Checker::resourceUse, Checker::unexpected);
 
 	private Checker() {
 	}
@@ -41,13 +43,22 @@ public final class Checker {
 		return exclusion(history, Limits.strict(Duration.ZERO, Duration.ZERO)).count();
 	}
 
+	/** Returns the greatest number of leases of a key that were valid together. */
+	public static int maxHolders(History history, String key) {
+		return holders(history.leasesByKey().getOrDefault(key, List.of()), 0).stream()
+			.mapToInt(List::size)
+			.max()
+			.orElse(0);
+	}
+
 	public static List<Violation> check(History history, Limits limits) {
 		return CHECKS.stream().flatMap((check) -> check.apply(history, limits)).toList();
 	}
 
 	/**
 	 * No lease is valid after a lease of the same key with a greater token was obtained.
-	 * If the store loses writes, the former holder has a grace period to detect the loss.
+	 * A writer therefore overlaps no other holder, because its token is unique. If the
+	 * store loses writes, the former holder has a grace period to detect the loss.
 	 */
 	private static Stream<Violation> exclusion(History history, Limits limits) {
 		return history.leasesByKey().values().stream().flatMap((leases) -> overlaps(leases, limits));
@@ -56,19 +67,61 @@ public final class Checker {
 	private static Stream<Violation> overlaps(List<RecordedLease> leasesOfKey, Limits limits) {
 		List<Violation> found = new ArrayList<>();
 		RecordedLease longest = null;
-		for (RecordedLease each : leasesOfKey.stream()
-			.sorted(Comparator.comparingLong(RecordedLease::token))
-			.toList()) {
-			if (longest != null && longest.lastValidAt() > each.obtainedAt() + limits.lossDelay()) {
+		for (List<RecordedLease> group : leasesOfKey.stream()
+			.collect(Collectors.groupingBy(RecordedLease::token, TreeMap::new, Collectors.toList()))
+			.values()) {
+			RecordedLease first = group.get(0);
+			if (longest != null && longest.lastValidAt() > first.obtainedAt() + limits.lossDelay()) {
 				found.add(new Violation(Rule.EXCLUSION, longest
-						+ " was valid for %.3f ms after ".formatted((longest.lastValidAt() - each.obtainedAt()) / 1e6)
-						+ each));
+						+ " was valid for %.3f ms after ".formatted((longest.lastValidAt() - first.obtainedAt()) / 1e6)
+						+ first));
 			}
-			if (longest == null || each.lastValidAt() > longest.lastValidAt()) {
-				longest = each;
+			for (RecordedLease each : group) {
+				if (longest == null || each.lastValidAt() > longest.lastValidAt()) {
+					longest = each;
+				}
 			}
 		}
 		return found.stream();
+	}
+
+	/**
+	 * Of the shared leases that are valid together, the one that was granted last has a
+	 * limit that admits them all. That can be any lease that was obtained after all of
+	 * them were requested. If the store loses writes, it can be any lease at all, because
+	 * a renewal restores it.
+	 */
+	private static Stream<Violation> limit(History history, Limits limits) {
+		return history.leasesByKey()
+			.values()
+			.stream()
+			.flatMap((leases) -> holders(leases.stream().filter(RecordedLease::isShared).toList(), limits.lossDelay())
+				.stream())
+			.filter((holders) -> {
+				long lastRequest = holders.stream().mapToLong(RecordedLease::requestedAt).max().orElseThrow();
+				return holders.stream()
+					.filter((each) -> limits.lossDelay() > 0 || each.obtainedAt() >= lastRequest)
+					.allMatch((each) -> each.limit() < holders.size());
+			})
+			.map((holders) -> new Violation(Rule.LIMIT, holders.size() + " leases were valid together: " + holders));
+	}
+
+	/**
+	 * Returns the leases that were valid from each acquisition until at least the given
+	 * duration later.
+	 */
+	private static List<List<RecordedLease>> holders(List<RecordedLease> byObtained, long duration) {
+		List<List<RecordedLease>> found = new ArrayList<>();
+		List<RecordedLease> valid = new ArrayList<>();
+		for (RecordedLease each : byObtained) {
+			Predicate<RecordedLease> hasEnded = (lease) -> lease.lastValidAt() <= each.obtainedAt() + duration;
+			if (!hasEnded.test(each)) {
+				valid.removeIf(hasEnded);
+				valid.add(each);
+				found.add(List.copyOf(valid));
+			}
+		}
+		return found;
 	}
 
 	/** A lease is valid for 0.9 TTL after the last confirmed command was sent. */
@@ -112,9 +165,9 @@ public final class Checker {
 	}
 
 	/**
-	 * No token is issued twice, and a later request gets a greater one. If the store
-	 * loses writes, a holder that has not yet detected the loss may still issue the
-	 * remaining tokens of its grant.
+	 * Only shared leases have equal tokens, and a later request never gets a smaller one.
+	 * If the store loses writes, a holder that has not yet detected the loss may still
+	 * issue the remaining tokens of its grant.
 	 */
 	private static Stream<Violation> tokens(History history, Limits limits) {
 		return history.leasesByKey()
@@ -128,7 +181,7 @@ public final class Checker {
 		Map<Long, RecordedLease> seen = new HashMap<>();
 		for (RecordedLease each : leasesOfKey) {
 			RecordedLease former = seen.putIfAbsent(each.token(), each);
-			if (former != null) {
+			if (former != null && !(former.isShared() && each.isShared())) {
 				found.add(new Violation(Rule.TOKENS, each + " has the token of " + former));
 			}
 		}
@@ -157,7 +210,8 @@ public final class Checker {
 	/**
 	 * Each lease has one <em>acquired</em> event, followed by one <em>released</em> or
 	 * <em>lost</em> event that matches what its holder observed. The second event may be
-	 * missing if the node was killed.
+	 * missing if the node was killed. A node's members of a group have the same token, so
+	 * their events are counted together.
 	 */
 	private static Stream<Violation> events(History history, Limits limits) {
 		Map<History.Holding, List<HistoryEntry.Event>> events = history.all(HistoryEntry.Event.class)
@@ -172,25 +226,34 @@ public final class Checker {
 		Stream<Violation> wrong = history.leases()
 			.stream()
 			.filter((lease) -> !killed.contains(lease.node()) && lease.outcome() != RecordedLease.Outcome.OPEN)
-			.filter((lease) -> events
-				.getOrDefault(new History.Holding(lease.node(), lease.key(), lease.token()), List.of())
-				.stream()
-				.noneMatch((event) -> event.type().name().equals(lease.outcome().name())))
-			.map((lease) -> new Violation(Rule.EVENTS, "No event matches the outcome of " + lease));
+			.collect(Collectors
+				.groupingBy((lease) -> List.of(lease.node(), lease.key(), lease.token(), lease.outcome())))
+			.values()
+			.stream()
+			.filter((leases) -> countMatchingEvents(leases.get(0), events) < leases.size())
+			.map((leases) -> new Violation(Rule.EVENTS, "No event matches the outcome of one of " + leases));
 		return Stream.concat(incomplete, wrong);
 	}
 
+	private static long countMatchingEvents(RecordedLease lease,
+			Map<History.Holding, List<HistoryEntry.Event>> events) {
+		return events.getOrDefault(new History.Holding(lease.node(), lease.key(), lease.token()), List.of())
+			.stream()
+			.filter((event) -> event.type().name().equals(lease.outcome().name()))
+			.count();
+	}
+
 	private static boolean isComplete(List<HistoryEntry.Event> events, boolean killed) {
-		List<HistoryEntry.Event> acquisitions = events.stream()
-			.filter((each) -> each.type() == HistoryEntry.EventType.ACQUIRED)
-			.toList();
-		List<HistoryEntry.Event> ends = events.stream()
-			.filter((each) -> each.type() != HistoryEntry.EventType.ACQUIRED)
-			.toList();
-		if (acquisitions.size() != 1 || ends.size() > 1) {
-			return false;
-		}
-		return ends.isEmpty() ? killed : acquisitions.get(0).at() <= ends.get(0).at();
+		Map<Boolean, List<Long>> times = events.stream()
+			.sorted(Comparator.comparingLong(HistoryEntry.Event::at))
+			.collect(Collectors.partitioningBy((each) -> each.type() == HistoryEntry.EventType.ACQUIRED,
+					Collectors.mapping(HistoryEntry.Event::at, Collectors.toList())));
+		List<Long> acquisitions = times.get(true);
+		List<Long> ends = times.get(false);
+		boolean shared = events.stream().allMatch(HistoryEntry.Event::shared);
+		return (shared || acquisitions.size() == 1)
+				&& (killed ? ends.size() <= acquisitions.size() : ends.size() == acquisitions.size())
+				&& IntStream.range(0, ends.size()).allMatch((i) -> acquisitions.get(i) <= ends.get(i));
 	}
 
 	/**

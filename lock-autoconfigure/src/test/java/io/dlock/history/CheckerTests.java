@@ -26,7 +26,8 @@ class CheckerTests {
 
 	/**
 	 * The fields of a lease are its node, its token, and the times at which it was
-	 * requested, obtained, last valid and released.
+	 * requested, obtained, last valid and released. A permit also has a limit, and a
+	 * reader is a permit without one.
 	 */
 	@ParameterizedTest(name = "{0}")
 	@CsvSource(delimiter = '|',
@@ -35,6 +36,16 @@ class CheckerTests {
 					overlapping leases               | lease a 1 0 10 90 100; lease b 2 20 80 150 160     | EXCLUSION
 					overlap with an ended lease      | lease a 1 0 10 90 100; lease b 2 20 80 81 82       | EXCLUSION
 					overlap with a killed holder     | sent a 1 0; got a 1 10; ACQUIRED a 1 10; killed a 100; lease b 2 20 50 60 61; valid a 1 99 | EXCLUSION
+					readers overlap                  | reader a 1 0 10 90 100; reader a 1 20 30 80 85; reader b 1 20 40 70 75 |
+					writer overlaps an early reader  | reader a 1 0 10 90 100; reader a 1 20 30 40 45; lease b 2 20 80 150 160 | EXCLUSION
+					reader overlaps a writer         | lease a 1 0 10 90 100; reader b 2 20 80 150 160    | EXCLUSION
+					writer has the readers' token    | reader a 1 0 10 90 100; lease b 1 20 80 150 160    | TOKENS
+					permits within the limit         | permit a 1 0 10 90 100 2; permit a 1 0 20 50 55 2; permit b 1 0 60 95 99 2 |
+					limit exceeded                   | permit a 1 0 10 90 100 2; permit a 1 0 20 70 75 2; permit b 1 0 60 95 99 2 | LIMIT
+					greater limit joins later        | permit a 1 0 10 90 100 1; permit b 1 20 30 70 75 2 |
+					smaller limit joins later        | permit a 1 0 10 90 100 2; permit b 1 20 30 70 75 1 | LIMIT
+					order of two limits is unknown   | permit a 1 0 10 90 100 2; permit b 1 5 30 70 75 1  |
+					reader with two end events       | reader a 1 0 10 90 100; reader a 1 20 30 80 85; LOST a 1 100 shared | EVENTS
 					lease valid past its deadline    | lease a 1 0 10 901 902                             | DEADLINE
 					renewal extends the deadline     | lease a 1 0 10 1301 1302; sent a 1 401             |
 					lease without a grant            | got a 1 10; ACQUIRED a 1 10; RELEASED a 1 100; ended a 1 90 100 false | DEADLINE
@@ -72,6 +83,17 @@ class CheckerTests {
 		assertViolated(losingWrites, "EXCLUSION");
 	}
 
+	@Test
+	void checkWhenStoreLosesWritesToleratesBoundedExcessOfPermits() {
+		Limits losingWrites = Limits.losingWrites(TTL, SLACK);
+		add("sent", "a", "1", "1000");
+		add("permit", "a", "1", "0", "10", "1500", "1510", "1");
+		add("permit", "a", "1", "20", "30", "900", "910", "1");
+		assertViolated(losingWrites);
+		add("permit", "a", "1", "20", "40", "1100", "1110", "1");
+		assertViolated(losingWrites, "LIMIT");
+	}
+
 	private void add(String... words) {
 		String node = words[1];
 		switch (words[0]) {
@@ -83,6 +105,8 @@ class CheckerTests {
 				add("RELEASED", node, words[2], words[6]);
 				add("ended", node, words[2], words[5], words[6], "false");
 			}
+			case "permit" -> addShared(words, Integer.parseInt(words[7]));
+			case "reader" -> addShared(words, Integer.MAX_VALUE);
 			case "sent" -> this.entries
 				.add(new HistoryEntry.Confirmed(node, "key", Long.parseLong(words[2]), 1, at(words[3]), TTL.toNanos()));
 			case "got" ->
@@ -99,9 +123,20 @@ class CheckerTests {
 			case "leftover" -> this.entries.add(new HistoryEntry.Leftover("dlock:{key}", at(words[1])));
 			case "threads" -> this.entries.add(new HistoryEntry.ResourceUse(node, at(words[2]),
 					Collections.nCopies(Integer.parseInt(words[3]), "thread"), 10_000_000));
-			default -> this.entries.add(new HistoryEntry.Event(node, "key", Long.parseLong(words[2]),
+			default -> this.entries.add(new HistoryEntry.Event(node, "key", Long.parseLong(words[2]), words.length > 4,
 					HistoryEntry.EventType.valueOf(words[0]), "", at(words[3])));
 		}
+	}
+
+	private void addShared(String[] words, int limit) {
+		String node = words[1];
+		long token = Long.parseLong(words[2]);
+		add("sent", node, words[2], words[3]);
+		add("ACQUIRED", node, words[2], words[4], "shared");
+		add("RELEASED", node, words[2], words[6], "shared");
+		long member = this.entries.size();
+		this.entries.add(new HistoryEntry.Obtained(node, "key", token, member, limit, at(words[3]), at(words[4])));
+		this.entries.add(new HistoryEntry.Ended(node, "key", token, member, at(words[5]), at(words[6]), false));
 	}
 
 	private void assertViolated(Limits limits, String... rules) {

@@ -52,20 +52,24 @@ public final class History {
 
 	/**
 	 * Reconstructs the leases. If a holder recorded nothing itself, its lease is derived
-	 * from the published events.
+	 * from the published events, unless it is shared: events do not identify a member.
 	 */
 	private List<RecordedLease> reconstructLeases() {
 		Map<Holding, HistoryEntry.Ended> ends = new HashMap<>();
-		all(HistoryEntry.Ended.class).forEach((end) -> ends.put(new Holding(end.node(), end.key(), end.token()), end));
+		all(HistoryEntry.Ended.class)
+			.forEach((end) -> ends.put(new Holding(end.node(), end.key(), end.token(), end.member()), end));
 		List<HistoryEntry.Obtained> begins = new ArrayList<>(all(HistoryEntry.Obtained.class));
 		Set<Holding> recordedByHolder = begins.stream()
-			.map((begin) -> new Holding(begin.node(), begin.key(), begin.token()))
+			.map((begin) -> new Holding(begin.node(), begin.key(), begin.token(), begin.member()))
 			.collect(Collectors.toSet());
 		Map<Holding, Long> lastSeenValid = new HashMap<>();
 		all(HistoryEntry.StillValid.class).forEach((each) -> lastSeenValid
 			.merge(new Holding(each.node(), each.key(), each.token()), each.at(), Math::max));
 		Map<List<String>, NavigableMap<Long, Long>> grants = indexGrants();
 		for (HistoryEntry.Event event : all(HistoryEntry.Event.class)) {
+			if (event.shared()) {
+				continue;
+			}
 			Holding lease = new Holding(event.node(), event.key(), event.token());
 			if (event.type() == HistoryEntry.EventType.ACQUIRED && !recordedByHolder.contains(lease)) {
 				// After a process pause, the event can be later than the loss.
@@ -84,7 +88,7 @@ public final class History {
 		Map<String, Long> kills = all(HistoryEntry.Killed.class).stream()
 			.collect(Collectors.toMap(HistoryEntry.Killed::node, HistoryEntry.Killed::at));
 		return begins.stream().map((begin) -> {
-			Holding lease = new Holding(begin.node(), begin.key(), begin.token());
+			Holding lease = new Holding(begin.node(), begin.key(), begin.token(), begin.member());
 			HistoryEntry.Ended end = ends.get(lease);
 			Long killedAt = kills.get(begin.node());
 			long lastSeen = lastSeenValid.getOrDefault(lease, HistoryEntry.NEVER);
@@ -116,7 +120,13 @@ public final class History {
 	}
 
 	/** Identifies a lease. */
-	record Holding(String node, String key, long token) {
+	record Holding(String node, String key, long token, long member) {
+
+		/** Identifies an exclusive lease, or all of a node's members of a group. */
+		Holding(String node, String key, long token) {
+			this(node, key, token, 0);
+		}
+
 	}
 
 }

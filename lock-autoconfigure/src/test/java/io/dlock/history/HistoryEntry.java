@@ -18,13 +18,31 @@ public sealed interface HistoryEntry extends Serializable {
 			long ttl) implements HistoryEntry {
 	}
 
-	/** A holder obtained a lease. */
-	record Obtained(String node, String key, long token, long requestedAt, long obtainedAt) implements HistoryEntry {
+	/**
+	 * A holder obtained a lease.
+	 *
+	 * @param member distinguishes the shared leases of a node, which can have the same
+	 * token. It is 0 for an exclusive lease
+	 * @param limit 0 for an exclusive lease, the number of permits, or
+	 * {@link Integer#MAX_VALUE} for a read lock
+	 */
+	record Obtained(String node, String key, long token, long member, int limit, long requestedAt,
+			long obtainedAt) implements HistoryEntry {
+
+		public Obtained(String node, String key, long token, long requestedAt, long obtainedAt) {
+			this(node, key, token, 0, 0, requestedAt, obtainedAt);
+		}
+
 	}
 
 	/** A holder released a lease, or found that it was lost. */
-	record Ended(String node, String key, long token, long lastValidAt, long endedAt,
+	record Ended(String node, String key, long token, long member, long lastValidAt, long endedAt,
 			boolean lost) implements HistoryEntry {
+
+		public Ended(String node, String key, long token, long lastValidAt, long endedAt, boolean lost) {
+			this(node, key, token, 0, lastValidAt, endedAt, lost);
+		}
+
 	}
 
 	/**
@@ -46,9 +64,11 @@ public sealed interface HistoryEntry extends Serializable {
 	 * A node published an event.
 	 *
 	 * @param token the fencing token, or zero for an attempt
+	 * @param shared whether it concerns a permit or a read lock
 	 * @param reason why the lock was lost or the attempt failed, or empty
 	 */
-	record Event(String node, String key, long token, EventType type, String reason, long at) implements HistoryEntry {
+	record Event(String node, String key, long token, boolean shared, EventType type, String reason,
+			long at) implements HistoryEntry {
 	}
 
 	enum EventType {

@@ -3,6 +3,7 @@ package io.dlock.history;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
+import io.dlock.LockKind;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
 import io.dlock.event.LockFailedEvent;
@@ -59,8 +60,9 @@ public final class RecordingListener implements ApplicationListener<LockEvent>, 
 	}
 
 	private void write(LockEvent event, long token, HistoryEntry.EventType type, String reason) {
-		this.journal
-			.accept(new HistoryEntry.Event(this.node, event.getKey(), token, type, reason, this.clock.getAsLong()));
+		boolean shared = event.getKind() == LockKind.SEMAPHORE || event.getKind() == LockKind.SHARED_LOCK;
+		this.journal.accept(
+				new HistoryEntry.Event(this.node, event.getKey(), token, shared, type, reason, this.clock.getAsLong()));
 	}
 
 }

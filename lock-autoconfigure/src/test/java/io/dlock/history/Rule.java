@@ -8,10 +8,13 @@ public enum Rule {
 	/** No lease is valid after another one with a greater token has been obtained. */
 	EXCLUSION,
 
+	/** No permit is granted while its key has as many holders as its limit. */
+	LIMIT,
+
 	/** No lease is valid for longer than the store has confirmed. */
 	DEADLINE,
 
-	/** Fencing tokens are unique and increasing. */
+	/** Fencing tokens increase, and only shared leases have equal ones. */
 	TOKENS,
 
 	/** Each lease has one event for its start and one for its end. */

@@ -22,6 +22,9 @@ public enum SeededBug {
 	/** Every request is granted, even if the lock is held. */
 	SET_WITHOUT_NX,
 
+	/** A semaphore admits one holder too many. */
+	LIMIT_OFF_BY_ONE,
+
 	/** A release deletes the lock even if another instance holds it. */
 	RELEASE_WITHOUT_COMPARE,
 
@@ -33,7 +36,7 @@ public enum SeededBug {
 
 	/** Returns whether the bug is in the store rather than in its client. */
 	public boolean affectsStore() {
-		return this == SET_WITHOUT_NX || this == RELEASE_WITHOUT_COMPARE;
+		return this == SET_WITHOUT_NX || this == LIMIT_OFF_BY_ONE || this == RELEASE_WITHOUT_COMPARE;
 	}
 
 	/** Returns a store with this bug. */
@@ -46,6 +49,16 @@ public enum SeededBug {
 					return super.acquire(request).thenApply((result) -> (result instanceof AcquireResult.Queued)
 							? new AcquireResult.Granted(System.currentTimeMillis() * 1000 + request.id().counter())
 							: result);
+				}
+
+			};
+			case LIMIT_OFF_BY_ONE -> new ForwardingStore(store) {
+
+				@Override
+				public CompletionStage<AcquireResult> acquire(AcquireRequest request) {
+					boolean isPermit = request.limit() > 0 && request.limit() < Integer.MAX_VALUE;
+					return super.acquire(new AcquireRequest(request.id(), request.ttl(), request.maxSeenToken(),
+							request.waited(), request.metadata(), isPermit ? request.limit() + 1 : request.limit()));
 				}
 
 			};

@@ -4,6 +4,7 @@ import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CancellationException;
@@ -15,26 +16,52 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
 import io.dlock.LockException;
 import io.dlock.LockLostException;
+import io.dlock.LockRegistry;
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.history.HistoryEntry;
 import io.dlock.testing.TestApplication;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A worker that repeatedly acquires a random lock with a random method, holds it briefly,
- * releases it, and records its observations.
+ * A worker that repeatedly acquires a random lock, permit or read lock with a random
+ * method, holds it briefly, releases it, and records its observations.
  */
 final class LockingThread implements Runnable {
 
-	static final List<String> KEYS = List.of("plain", "with {braces} and spaces", "ключ:42");
+	/** The key of a semaphore, whose users disagree about its limit. */
+	static final String SEMAPHORE = "provider";
 
+	/** The key of a read-write lock. */
+	static final String READ_WRITE_LOCK = "catalog";
+
+	private static final List<Target> EXCLUSIVE_TARGETS = List.of(Target.lock("plain"),
+			Target.lock("with {braces} and spaces"), Target.lock("ключ:42"));
+
+	/** The repetitions are weights. The lock on the semaphore's key drains it. */
+	private static final List<Target> SHARED_TARGETS = Stream
+		.of(Collections.nCopies(7, new Target(SEMAPHORE, 2)), Collections.nCopies(2, new Target(SEMAPHORE, 3)),
+				List.of(Target.lock(SEMAPHORE)), Collections.nCopies(8, new Target(READ_WRITE_LOCK, Target.READER)),
+				Collections.nCopies(2, Target.lock(READ_WRITE_LOCK)))
+		.flatMap(List::stream)
+		.toList();
+
+	static final List<String> KEYS = Stream.concat(EXCLUSIVE_TARGETS.stream(), SHARED_TARGETS.stream())
+		.map(Target::key)
+		.distinct()
+		.toList();
+
+	/** The number of workers per process for each list of targets. */
 	private static final int THREADS = 4;
+
+	private static final AtomicLong members = new AtomicLong();
 
 	private static final ScheduledExecutorService interrupter = Executors.newSingleThreadScheduledExecutor();
 
@@ -46,20 +73,29 @@ final class LockingThread implements Runnable {
 
 	private final Random random;
 
+	private final List<Target> targets;
+
+	/**
+	 * Identifies the current lease in the journal if it is shared, and is otherwise 0.
+	 */
+	private long member;
+
 	/** When the current lease was last valid. */
 	private long lastValidAt;
 
 	private boolean invalid;
 
-	private LockingThread(TestApplication node, Random random) {
+	private LockingThread(TestApplication node, Random random, List<Target> targets) {
 		this.node = node;
 		this.random = random;
+		this.targets = targets;
 	}
 
 	/** Starts the workers of this process. */
 	static boolean startAll(TestApplication node, long seed, boolean makesPayments) {
-		for (int i = 0; i < THREADS; i++) {
-			threads.add(new Thread(new LockingThread(node, new Random(seed + i)), "worker-" + i));
+		for (int i = 0; i < 2 * THREADS; i++) {
+			List<Target> targets = (i < THREADS) ? EXCLUSIVE_TARGETS : SHARED_TARGETS;
+			threads.add(new Thread(new LockingThread(node, new Random(seed + i), targets), "worker-" + i));
 		}
 		if (makesPayments) {
 			threads.add(new Thread(() -> {
@@ -130,7 +166,8 @@ final class LockingThread implements Runnable {
 	}
 
 	private void acquireAndRelease() {
-		String key = KEYS.get(this.random.nextInt(KEYS.size()));
+		Target target = this.targets.get(this.random.nextInt(this.targets.size()));
+		String key = target.key();
 		AcquireMethod method = AcquireMethod.values()[this.random.nextInt(AcquireMethod.values().length)];
 		Duration timeout = Duration.ofMillis(this.random.nextInt((int) (2 * RandomFaults.TTL.toMillis())));
 		Thread thread = Thread.currentThread();
@@ -141,7 +178,7 @@ final class LockingThread implements Runnable {
 		HistoryEntry.FailureReason reason = method.isTimed() ? HistoryEntry.FailureReason.TIMED_OUT
 				: HistoryEntry.FailureReason.HELD;
 		try {
-			held = acquire(method, this.node.lock(key), timeout);
+			held = acquire(method, target.obtain(this.node.locks()), timeout);
 		}
 		catch (InterruptedException ex) {
 			reason = HistoryEntry.FailureReason.INTERRUPTED;
@@ -157,7 +194,9 @@ final class LockingThread implements Runnable {
 		}
 		long now = System.nanoTime();
 		if (held != null) {
-			write(new HistoryEntry.Obtained(this.node.name(), key, held.lease().fencingToken(), requestedAt, now));
+			this.member = (target.limit() > 0) ? members.incrementAndGet() : 0;
+			write(new HistoryEntry.Obtained(this.node.name(), key, held.lease().fencingToken(), this.member,
+					target.limit(), requestedAt, now));
 			use(held);
 		}
 		else {
@@ -280,8 +319,8 @@ final class LockingThread implements Runnable {
 		if (thrown && !lost.get()) {
 			recordUnexpected("unlock() reports a loss, but onLost() does not: " + lease);
 		}
-		write(new HistoryEntry.Ended(this.node.name(), lease.key(), lease.fencingToken(), this.lastValidAt, endedAt,
-				lost.get()));
+		write(new HistoryEntry.Ended(this.node.name(), lease.key(), lease.fencingToken(), this.member, this.lastValidAt,
+				endedAt, lost.get()));
 	}
 
 	private void recordUnexpected(String description) {
@@ -303,6 +342,29 @@ final class LockingThread implements Runnable {
 
 		boolean isTry() {
 			return name().startsWith("TRY");
+		}
+
+	}
+
+	/**
+	 * What a worker can acquire.
+	 *
+	 * @param limit 0 for an exclusive lock, the number of permits, or {@link #READER}
+	 */
+	private record Target(String key, int limit) {
+
+		static final int READER = Integer.MAX_VALUE;
+
+		static Target lock(String key) {
+			return new Target(key, 0);
+		}
+
+		DistributedLock obtain(LockRegistry locks) {
+			return switch (this.limit) {
+				case 0 -> locks.obtain(this.key);
+				case READER -> locks.obtainReadWriteLock(this.key).readLock();
+				default -> locks.obtainSemaphore(this.key, this.limit);
+			};
 		}
 
 	}

@@ -228,6 +228,9 @@ final class RandomFaults {
 		print("missed",
 				counts(history.all(HistoryEntry.FailedAttempt.class).stream().map(HistoryEntry.FailedAttempt::reason)));
 		print("faults", counts(history.all(HistoryEntry.Fault.class).stream().map(HistoryEntry.Fault::kind)));
+		print("shared", counts(history.leases().stream().filter(RecordedLease::isShared).map(RecordedLease::outcome)));
+		print("max permits", Checker.maxHolders(history, LockingThread.SEMAPHORE));
+		print("max readers", Checker.maxHolders(history, LockingThread.READ_WRITE_LOCK));
 		print("overlaps", Checker.overlaps(history));
 		print("violations", violations.size());
 		violations.stream().limit(20).forEach((violation) -> print("", violation));

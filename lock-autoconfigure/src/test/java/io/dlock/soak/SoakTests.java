@@ -144,7 +144,19 @@ class SoakTests {
 		this.applications.setLimits(LOSING_WRITES);
 		List<Violation> found = soak(this.applications.redis(), "bug=" + SeededBug.SET_WITHOUT_NX)
 			.run(Duration.ofSeconds(5), List.of(Fault.LOCKS_DELETED));
-		assertThat(found).extracting(Violation::rule).contains(Rule.EXCLUSION);
+		assertThat(found).filteredOn((violation) -> violation.rule() == Rule.EXCLUSION)
+			.extracting(Violation::description)
+			.anyMatch((description) -> description.contains(LockingThread.READ_WRITE_LOCK))
+			.anyMatch((description) -> !description.contains(LockingThread.READ_WRITE_LOCK)
+					&& !description.contains(LockingThread.SEMAPHORE));
+	}
+
+	@Test
+	void seededBugInSemaphoreIsDetected() throws Exception {
+		this.applications.setLimits(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
+		List<Violation> found = soak(this.applications.redis(), "bug=" + SeededBug.LIMIT_OFF_BY_ONE).run(Duration.ZERO,
+				List.of());
+		assertThat(found).extracting(Violation::rule).contains(Rule.LIMIT);
 	}
 
 	private RandomFaults soak(RedisServer redis, String... properties) {
