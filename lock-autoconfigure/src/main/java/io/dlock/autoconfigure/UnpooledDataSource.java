@@ -7,6 +7,7 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Objects;
 import java.util.Properties;
 import java.util.stream.Stream;
 
@@ -26,6 +27,7 @@ import org.springframework.beans.BeansException;
 import org.springframework.beans.PropertyAccessor;
 import org.springframework.beans.PropertyAccessorFactory;
 import org.springframework.boot.jdbc.DataSourceUnwrapper;
+import org.springframework.core.NestedExceptionUtils;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.SimpleDriverDataSource;
 import org.springframework.jdbc.datasource.UserCredentialsDataSourceAdapter;
@@ -154,16 +156,21 @@ final class UnpooledDataSource extends DelegatingDataSource implements Reconfigu
 			return connection;
 		}
 		catch (SQLException ex) {
-			if (this.connectedBefore) {
-				throw ex;
-			}
-			throw new SQLException(
-					("%s. dlock connected to %s as user %s, using the pool's settings but none that a wrapper around"
-							+ " the pool adds. If the application can connect, move those settings to the pool, or set"
-							+ " dlock.jdbc.data-source to a separate DataSource")
-						.formatted(ex.getMessage(), this, username),
-					ex.getSQLState(), ex.getErrorCode(), ex);
+			throw new SQLException(describeFailure(ex, username), ex.getSQLState(), ex.getErrorCode(), ex);
 		}
+	}
+
+	/** Drivers can name neither the server nor the cause, such as an unknown host. */
+	private String describeFailure(SQLException ex, @Nullable Object username) {
+		Throwable cause = NestedExceptionUtils.getRootCause(ex);
+		String message = "Failed to connect to %s as user %s: %s%s".formatted(this, username, ex.getMessage(),
+				(cause != null) ? " (" + cause + ")" : "");
+		if (this.connectedBefore) {
+			return message;
+		}
+		return message + ". dlock uses the pool's settings but none that a wrapper around the pool adds. If the"
+				+ " application can connect, move those settings to the pool, or set dlock.jdbc.data-source to a"
+				+ " separate DataSource";
 	}
 
 	/**
@@ -228,7 +235,7 @@ final class UnpooledDataSource extends DelegatingDataSource implements Reconfigu
 	@Override
 	public String toString() {
 		Object url = find(settings(obtainTargetDataSource()), "jdbcUrl", "url", "URL");
-		return String.valueOf(url).replaceAll("(//.*@|[?;(]).*", "…");
+		return Objects.toString(url, "the database").replaceAll("(//.*@|[?;(]).*", "…");
 	}
 
 }

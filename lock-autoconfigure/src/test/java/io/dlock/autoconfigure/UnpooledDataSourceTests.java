@@ -1,5 +1,6 @@
 package io.dlock.autoconfigure;
 
+import java.net.UnknownHostException;
 import java.sql.Connection;
 import java.sql.Driver;
 import java.sql.SQLException;
@@ -8,6 +9,7 @@ import org.junit.jupiter.api.Test;
 
 import org.springframework.jdbc.datasource.SimpleDriverDataSource;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.BDDMockito.given;
@@ -30,7 +32,30 @@ class UnpooledDataSourceTests {
 			.withMessageContaining("set dlock.jdbc.data-source");
 		dataSource.getConnection().close();
 		assertThatExceptionOfType(SQLException.class).isThrownBy(dataSource::getConnection)
-			.withMessage("Connection refused");
+			.withMessageContaining("Connection refused")
+			.withMessageNotContaining("dlock.jdbc.data-source");
+	}
+
+	@Test
+	void getConnectionWhenItFailsNamesServerAndCause() throws SQLException {
+		Driver driver = mock();
+		SQLException failure = new SQLException("The connection attempt failed.", "08001",
+				new UnknownHostException("db"));
+		given(driver.connect(any(), any())).willThrow(failure)
+			.willReturn(mock(Connection.class, RETURNS_MOCKS))
+			.willThrow(failure);
+		UnpooledDataSource dataSource = new UnpooledDataSource(
+				new SimpleDriverDataSource(driver, "jdbc:any://db:5432/shop?password=secret"));
+		assertNamesServerAndCause(dataSource);
+		dataSource.getConnection().close();
+		assertNamesServerAndCause(dataSource);
+	}
+
+	private static void assertNamesServerAndCause(UnpooledDataSource dataSource) {
+		assertThatExceptionOfType(SQLException.class).isThrownBy(dataSource::getConnection)
+			.withMessageContainingAll("jdbc:any://db:5432/shop", "attempt failed", "UnknownHostException: db")
+			.withMessageNotContaining("secret")
+			.satisfies((ex) -> assertThat(ex.getSQLState()).isEqualTo("08001"));
 	}
 
 }
