@@ -11,25 +11,19 @@ import io.dlock.internal.core.HeldLease;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-import org.springframework.beans.BeanWrapper;
-import org.springframework.beans.BeanWrapperImpl;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
 
 /**
  * Logs a warning, once per transactional method, if the persistence context already
- * contains entities when a lock is acquired. Hibernate does not reload them, so the
- * transaction may overwrite the changes of the previous holder. This class is
+ * contains loaded entities when a lock is acquired. Hibernate does not reload them, so
+ * the transaction may overwrite the changes of the previous holder. This class is
  * thread-safe.
  */
 public final class LoadedEntitiesWarning implements BiConsumer<HeldLease, String> {
 
 	private static final Logger logger = LoggerFactory.getLogger(LoadedEntitiesWarning.class);
-
-	/**
-	 * A property of Hibernate's {@code Session}, read by name to avoid the dependency.
-	 */
-	private static final String ENTITY_COUNT_PROPERTY = "statistics.entityCount";
 
 	private final Set<String> reportedTransactions = ConcurrentHashMap.newKeySet();
 
@@ -43,7 +37,8 @@ public final class LoadedEntitiesWarning implements BiConsumer<HeldLease, String
 	public void accept(HeldLease lease, String transactionName) {
 		Set<Object> inspected = this.inspectedFactories.computeIfAbsent(lease, (key) -> ConcurrentHashMap.newKeySet());
 		TransactionSynchronizationManager.getResourceMap().forEach((factory, resource) -> {
-			if (resource instanceof EntityManagerHolder holder && inspected.add(factory) && hasEntities(holder)) {
+			if (resource instanceof EntityManagerHolder holder && inspected.add(factory)
+					&& !this.reportedTransactions.contains(transactionName) && hasLoadedEntities(holder)) {
 				warnOnce(lease, transactionName);
 			}
 		});
@@ -59,16 +54,30 @@ public final class LoadedEntitiesWarning implements BiConsumer<HeldLease, String
 		}
 	}
 
-	private static boolean hasEntities(EntityManagerHolder holder) {
+	/**
+	 * Hibernate gives the entities that the current transaction has persisted or updated
+	 * the lock mode {@code WRITE}, and no other transaction can change their rows. The
+	 * methods are called by name to avoid the dependency.
+	 */
+	private static boolean hasLoadedEntities(EntityManagerHolder holder) {
 		try {
-			BeanWrapper session = new BeanWrapperImpl(holder.getEntityManager().getDelegate());
-			return session.isReadableProperty(ENTITY_COUNT_PROPERTY)
-					&& !Integer.valueOf(0).equals(session.getPropertyValue(ENTITY_COUNT_PROPERTY));
-		}
-		catch (IllegalStateException ex) {
-			// The holder has only a StatelessSession, which does not cache entities.
+			Object context = call(holder.getEntityManager().getDelegate(), "getPersistenceContext");
+			for (Map.Entry<?, ?> entity : (Map.Entry<?, ?>[]) call(context, "reentrantSafeEntityEntries")) {
+				if (!call(entity.getValue(), "getLockMode").toString().equals("WRITE")) {
+					return true;
+				}
+			}
 			return false;
 		}
+		catch (ReflectiveOperationException | IllegalStateException ex) {
+			// Another JPA provider, or a StatelessSession, which does not cache entities.
+			return false;
+		}
+	}
+
+	private static Object call(Object target, String name) throws ReflectiveOperationException {
+		Class<?> type = target.getClass();
+		return ClassUtils.getInterfaceMethodIfPossible(type.getMethod(name), type).invoke(target);
 	}
 
 }

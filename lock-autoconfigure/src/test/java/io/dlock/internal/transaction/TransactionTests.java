@@ -642,6 +642,25 @@ class TransactionTests {
 			.containsOnlyOnce(LockedService.class.getName() + ".inNewTransaction' ran under lock 'work' with entities");
 	}
 
+	@Test
+	void entitiesAreNotReportedIfTransactionHasOnlyPersistedThem(CapturedOutput output) {
+		TransactionTemplate template = new TransactionTemplate(this.transactionManager);
+		template.setName("import");
+		template.executeWithoutResult((status) -> {
+			this.entityManager.persist(new Payment(1));
+			this.entityManager.flush();
+			this.entityManager.persist(new Payment(2));
+			this.service.locked();
+		});
+		assertThat(output).doesNotContain("'import' ran under lock");
+		template.executeWithoutResult((status) -> {
+			this.entityManager.persist(new Payment(3));
+			this.entityManager.find(Payment.class, 1);
+			this.service.locked();
+		});
+		assertThat(output).contains("'import' ran under lock");
+	}
+
 	private void inTransaction(Runnable work) {
 		template(this.transactionManager, Propagation.REQUIRED).executeWithoutResult((status) -> work.run());
 	}
