@@ -142,7 +142,10 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 		boolean mayBorrow = mayBorrowConnection(TransactionSynchronizationManager.isCurrentTransactionReadOnly(),
 				state);
 		for (TransactionFence fence : this.fences.get()) {
-			fence.afterAcquire(lease, mayBorrow);
+			StaleLockException missedBaseline = fence.afterAcquire(lease, mayBorrow);
+			if (missedBaseline != null) {
+				state.missedBaseline = missedBaseline;
+			}
 		}
 		state.handles.put(lease, handle);
 	}
@@ -270,7 +273,12 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 		// Sorted, so that concurrent commits lock their fence rows in the same order.
 		List<HeldLease> leases = requiredLeases().stream().sorted(Comparator.comparing(HeldLease::key)).toList();
 		try {
-			this.fences.get().forEach((fence) -> fence.beforeCommit(transaction, leases));
+			for (TransactionFence fence : this.fences.get()) {
+				boolean checked = fence.beforeCommit(transaction, leases);
+				if (checked && state != null && state.missedBaseline != null) {
+					throw state.missedBaseline;
+				}
+			}
 		}
 		finally {
 			// A lost lease takes precedence over any failure of a fence, because it shows
@@ -373,6 +381,9 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 
 		/** A failure to read the baselines, to be thrown at commit. */
 		private @Nullable RuntimeException deferredFailure;
+
+		/** Unlike {@link #deferredFailure}, only thrown if the commit could succeed. */
+		private @Nullable StaleLockException missedBaseline;
 
 		private volatile Phase phase = Phase.ACTIVE;
 

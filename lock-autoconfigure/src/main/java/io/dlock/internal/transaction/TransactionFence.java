@@ -18,6 +18,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import org.springframework.dao.DataAccessException;
+import org.springframework.dao.InvalidDataAccessResourceUsageException;
+import org.springframework.jdbc.BadSqlGrammarException;
 import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.datasource.JdbcTransactionObjectSupport;
@@ -99,9 +101,23 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 	 * Reads the baseline of a lease that was acquired within the current transaction.
 	 * @param mayBorrow whether the thread may take a connection from the pool if its
 	 * transaction has not fetched one yet
+	 * @return null, unless the transaction is aborted and cannot read the baseline. The
+	 * result then rejects its commit in case a rollback to a savepoint revives it
 	 */
-	void afterAcquire(HeldLease lease, boolean mayBorrow) {
-		readBaselinesInTransaction(fenceFor(null), List.of(lease), mayBorrow);
+	@Nullable StaleLockException afterAcquire(HeldLease lease, boolean mayBorrow) {
+		try {
+			readBaselinesInTransaction(fenceFor(null), List.of(lease), mayBorrow);
+			return null;
+		}
+		catch (DataAccessException ex) {
+			if (ex.getCause() instanceof SQLException cause
+					&& JdbcFence.ABORTED_SQL_STATE.equals(cause.getSQLState())) {
+				return new StaleLockException("The transaction was not committed, because it acquired lock '"
+						+ lease.key() + "' after a statement had failed. Roll back to the savepoint before you"
+						+ " acquire the lock", cause);
+			}
+			throw ex;
+		}
 	}
 
 	private void readBaselinesInTransaction(@Nullable JdbcFence fence, Collection<HeldLease> leases,
@@ -177,22 +193,34 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 	}
 
 	/**
-	 * Checks the leases before the commit. A transaction that is read-only or has never
-	 * fetched its connection has nothing to protect.
+	 * Checks the leases before the commit. A transaction that is read-only, has never
+	 * fetched its connection or has been aborted by the database has nothing to protect.
+	 * @return whether the transaction was checked
 	 */
-	void beforeCommit(TransactionExecution transaction, Collection<HeldLease> leases) {
+	boolean beforeCommit(TransactionExecution transaction, Collection<HeldLease> leases) {
 		JdbcFence fence = fenceFor(transaction);
 		if (fence == null || transaction.isReadOnly()) {
-			return;
+			return false;
 		}
 		Connection connection = DataSourceUtils.getConnection(this.dataSource);
 		try {
-			if (!TransactionResources.isUnfetched(connection)) {
-				applyToEach(fence, connection, leases, JdbcFence::check);
+			if (TransactionResources.isUnfetched(connection) || isAborted(connection)) {
+				return false;
 			}
+			applyToEach(fence, connection, leases, JdbcFence::check);
+			return true;
 		}
 		finally {
 			DataSourceUtils.releaseConnection(connection, this.dataSource);
+		}
+	}
+
+	private static boolean isAborted(Connection connection) {
+		try {
+			return JdbcFence.isAborted(connection);
+		}
+		catch (SQLException ex) {
+			return false; // The check reports the broken connection.
 		}
 	}
 
@@ -243,6 +271,12 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 		String task = "Fencing of lock '" + lease.key() + "' with the table " + fence
 				+ " (defined by the scripts in classpath:io/dlock/jdbc/)";
 		DataAccessException translated = new SQLExceptionSubclassTranslator().translate(task, null, cause);
+		if (translated instanceof BadSqlGrammarException) {
+			// Its message would omit the server's, which names the actual problem.
+			return new InvalidDataAccessResourceUsageException(task + " failed (" + cause.getMessage()
+					+ "). The table must exist, and the transaction's user or role needs SELECT, INSERT and UPDATE on it",
+					cause);
+		}
 		return (translated != null) ? translated : new UncategorizedSQLException(task, null, cause);
 	}
 

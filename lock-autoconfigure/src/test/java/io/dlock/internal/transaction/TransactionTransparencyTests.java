@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CyclicBarrier;
 import java.util.function.Function;
@@ -36,7 +37,6 @@ import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.Id;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
@@ -97,14 +97,13 @@ class TransactionTransparencyTests {
 
 	private static final List<Locking> WITH_LOCK = List.of(Locking.AROUND_TRANSACTION, Locking.WITHIN_TRANSACTION);
 
-	@AutoClose
-	private static final RedisServer redis = RedisServer.start();
-
 	private static final ThreadLocal<String> tenant = new ThreadLocal<>();
 
 	private static final Map<List<Object>, ConfigurableApplicationContext> contexts = new HashMap<>();
 
 	private static final List<HikariDataSource> pools = new ArrayList<>();
+
+	private static RedisServer redis;
 
 	private static DatabaseServer server;
 
@@ -119,12 +118,16 @@ class TransactionTransparencyTests {
 
 	@BeforeParameterizedClassInvocation
 	static void startDatabase(String database) {
+		redis = RedisServer.start();
 		server = DatabaseServer.start(database);
-		assumeThat(server.url()).as("PostgreSQL is installed").doesNotContain("jdbc:h2");
-		server.execute("CREATE DATABASE north");
+		boolean h2 = server.url().startsWith("jdbc:h2");
+		assumeThat(h2).as("PostgreSQL is installed").isEqualTo(database.equals("h2"));
+		if (!h2) {
+			server.execute("CREATE DATABASE north");
+		}
 		// Without createDatabaseIfNotExist, which would wait for LOCK TABLES.
 		otherClient = new JdbcTemplate(pool(server.url().replaceFirst("\\?.*", "")));
-		for (String url : List.of(server.url(), tenantUrl())) {
+		for (String url : h2 ? List.of(server.url()) : List.of(server.url(), tenantUrl())) {
 			JdbcTemplate jdbc = new JdbcTemplate(new DriverManagerDataSource(url, "dlock", ""));
 			jdbc.execute("CREATE TABLE account (id INT PRIMARY KEY, balance INT NOT NULL)");
 			jdbc.execute("CREATE TABLE entry (amount INT NOT NULL)");
@@ -138,8 +141,10 @@ class TransactionTransparencyTests {
 		contexts.clear();
 		pools.forEach(HikariDataSource::close);
 		pools.clear();
+		redis.close();
 		if (server != null) {
 			server.close();
+			server = null;
 		}
 	}
 
@@ -439,8 +444,7 @@ class TransactionTransparencyTests {
 		for (Locking locking : WITH_LOCK) {
 			for (Isolation isolation : List.of(Isolation.REPEATABLE_READ, Isolation.SERIALIZABLE)) {
 				Run run = new Run(store, Setup.JPA, locking);
-				EntityManager entities = SharedEntityManagerCreator
-					.createSharedEntityManager(((JpaTransactionManager) run.manager).getEntityManagerFactory());
+				EntityManager entities = run.entities();
 				inParallel(2 * POOL_SIZE,
 						(thread) -> run.transaction(isolation, () -> entities.find(Account.class, 1).balance++));
 				assertThat(server.queryForInt("SELECT balance FROM account")).as("%s, %s", locking, isolation)
@@ -708,36 +712,36 @@ class TransactionTransparencyTests {
 
 	}
 
-	private enum Setup {
+	enum Setup {
 
 		POOL, SINGLE_CONNECTION, LAZY_ROUTER, JPA
 
 	}
 
-	private enum Locking {
+	enum Locking {
 
 		NONE, AROUND_TRANSACTION, WITHIN_TRANSACTION
 
 	}
 
 	/** One execution of a pattern, with fresh data and a new key. */
-	private static final class Run {
+	static final class Run {
 
-		private final String key = UUID.randomUUID().toString();
+		final String key = UUID.randomUUID().toString();
 
-		private final Locking locking;
+		final Locking locking;
 
-		private final DataSource dataSource;
+		final DataSource dataSource;
 
-		private final JdbcTemplate jdbc;
+		final JdbcTemplate jdbc;
 
-		private final PlatformTransactionManager manager;
+		final PlatformTransactionManager manager;
 
-		private final TransactionTemplate template;
+		final TransactionTemplate template;
 
-		private final LockRegistry locks;
+		final LockRegistry locks;
 
-		private final Methods methods;
+		final Methods methods;
 
 		Run(Store store, Setup setup, Locking locking) {
 			String current = tenant.get();
@@ -764,6 +768,16 @@ class TransactionTransparencyTests {
 					this.methods.locked(this.key, () -> transaction.execute((status) -> body.get()));
 				case WITHIN_TRANSACTION -> transaction.execute((status) -> this.methods.locked(this.key, body));
 			};
+		}
+
+		/** Runs the body under a lock, unless this is the run without locks. */
+		<T> T underLock(String key, Callable<T> body) throws Exception {
+			return (this.locking == Locking.NONE) ? body.call() : this.methods.lockedCall(key, body);
+		}
+
+		EntityManager entities() {
+			return SharedEntityManagerCreator
+				.createSharedEntityManager(((JpaTransactionManager) this.manager).getEntityManagerFactory());
 		}
 
 		/** Runs a request whose entity manager already holds a connection. */
@@ -826,7 +840,7 @@ class TransactionTransparencyTests {
 		@Id
 		private int id;
 
-		private int balance;
+		int balance;
 
 	}
 
@@ -840,6 +854,11 @@ class TransactionTransparencyTests {
 		@WithLock("#{#key}")
 		<T> T locked(String key, Supplier<T> body) {
 			return body.get();
+		}
+
+		@WithLock("#{#key}")
+		<T> T lockedCall(String key, Callable<T> body) throws Exception {
+			return body.call();
 		}
 
 	}

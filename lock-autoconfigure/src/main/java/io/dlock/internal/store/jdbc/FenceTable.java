@@ -68,8 +68,21 @@ final class FenceTable {
 
 	/** Whether the server is known not to have started a transaction yet. */
 	static boolean isIdle(Connection connection) throws SQLException {
-		return Dialect.of(connection) == Dialect.POSTGRES && connection.isWrapperFor(BaseConnection.class)
+		return isPostgresDriver(connection)
 				&& connection.unwrap(BaseConnection.class).getTransactionState() == TransactionState.IDLE;
+	}
+
+	/**
+	 * Asks the driver instead of sending a statement, whose failure would make
+	 * {@code autosave=always} roll back to a savepoint and so revive the transaction.
+	 */
+	static boolean isAborted(Connection connection) throws SQLException {
+		return isPostgresDriver(connection)
+				&& connection.unwrap(BaseConnection.class).getTransactionState() == TransactionState.FAILED;
+	}
+
+	private static boolean isPostgresDriver(Connection connection) throws SQLException {
+		return Dialect.of(connection) == Dialect.POSTGRES && connection.isWrapperFor(BaseConnection.class);
 	}
 
 	/** Returns the latest state of a row after {@link Outcome#OTHER_HOLDER}. */

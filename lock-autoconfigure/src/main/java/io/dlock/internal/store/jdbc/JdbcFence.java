@@ -55,6 +55,9 @@ public final class JdbcFence {
 	/** The SQL state of a rejected transaction, which can be retried. */
 	public static final String CONFLICT_SQL_STATE = "40001";
 
+	/** The SQL state of a statement in a transaction that was already aborted. */
+	public static final String ABORTED_SQL_STATE = "25P02";
+
 	private static final Logger logger = LoggerFactory.getLogger(JdbcFence.class);
 
 	/** Identifies the only database of a fence that belongs to a lock store. */
@@ -116,11 +119,15 @@ public final class JdbcFence {
 	 * @param connection the connection of the transaction
 	 * @param lease the lease under which the transaction continues
 	 * @throws LockLostException if the lease is lost, or a later holder has committed
-	 * @throws SQLException if the table cannot be read
+	 * @throws SQLException if the table cannot be read, with the state
+	 * {@link #ABORTED_SQL_STATE} if the transaction {@linkplain #isAborted is aborted}
 	 */
 	public void readBaselineInTransaction(Connection connection, Lease lease) throws SQLException {
 		if (!needsBaseline(lease, state(lease, database(connection)))) {
 			return;
+		}
+		if (isAborted(connection)) {
+			throw new SQLException("The transaction is aborted", ABORTED_SQL_STATE);
 		}
 		if (!connection.getAutoCommit() && FenceTable.isIdle(connection)) {
 			try {
@@ -171,6 +178,17 @@ public final class JdbcFence {
 	 */
 	public boolean appliesTo(Connection connection) throws SQLException {
 		return this.store == null || this.store.address().equals(address(connection));
+	}
+
+	/**
+	 * Returns whether PostgreSQL has aborted a transaction because a statement failed. It
+	 * then rejects every statement, and turns a commit into a rollback.
+	 * @param connection the connection of a transaction
+	 * @return false for other databases, which let the transaction continue
+	 * @throws SQLException if the metadata of the connection cannot be read
+	 */
+	public static boolean isAborted(Connection connection) throws SQLException {
+		return FenceTable.isAborted(connection);
 	}
 
 	/** Returns the user and URL without parameters, since the store adds some. */
