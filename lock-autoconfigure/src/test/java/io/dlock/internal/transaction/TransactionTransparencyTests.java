@@ -249,22 +249,26 @@ class TransactionTransparencyTests {
 
 	@ParameterizedTest
 	@EnumSource
-	void transactionCanCommitWhileMySqlTablesAreLocked(Store store, CapturedOutput output) {
+	void commitWhileMySqlTablesAreLockedRequiresFenceTable(Store store) {
 		assumeThat(this.postgres).as("LOCK TABLES exists only in MySQL and MariaDB").isFalse();
-		assertTransparent(store, Setup.POOL, 1, (run) -> {
-			try {
-				return run.transaction(Isolation.DEFAULT, () -> {
-					run.jdbc.execute("LOCK TABLES entry WRITE");
-					run.insertEntry();
-					return run.sum();
-				});
-			}
-			finally {
-				// Closing the connection releases the table lock.
-				((HikariDataSource) run.dataSource).getHikariPoolMXBean().softEvictConnections();
-			}
-		});
-		assertThat(output).contains("was not fenced, because LOCK TABLES");
+		Run run = new Run(store, Setup.POOL, Locking.AROUND_TRANSACTION);
+		assertThatExceptionOfType(DataAccessException.class).isThrownBy(() -> insertWithLocked(run, "entry WRITE"))
+			.withMessageContaining("'dlock_fence' was not locked with LOCK TABLES");
+		insertWithLocked(run, "entry WRITE, dlock_fence WRITE");
+		assertThat(run.sum()).isOne();
+	}
+
+	private static void insertWithLocked(Run run, String tables) {
+		try {
+			run.transaction(Isolation.DEFAULT, () -> {
+				run.jdbc.execute("LOCK TABLES " + tables);
+				return run.insertEntry();
+			});
+		}
+		finally {
+			// Closing the connection releases the table lock.
+			((HikariDataSource) run.dataSource).getHikariPoolMXBean().softEvictConnections();
+		}
 	}
 
 	@ParameterizedTest

@@ -5,7 +5,6 @@ import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.Objects;
-import java.util.Set;
 import java.util.stream.Collectors;
 
 import org.jspecify.annotations.Nullable;
@@ -26,16 +25,7 @@ final class FenceTable {
 	private static final String MARIADB_SETTINGS = "/*M!110602 SET STATEMENT innodb_snapshot_isolation=OFF, innodb_lock_wait_timeout=%d FOR */ "
 		.formatted(TIMEOUT_SECONDS);
 
-	private static final String READ_ONLY_TRANSACTION = "25006";
-
 	private static final String SERIALIZATION_FAILURE = "40001";
-
-	/** The error codes of a server that is a replica. */
-	private static final Set<Integer> MYSQL_READ_ONLY = Set.of(1290, 1836);
-
-	private static final int MYSQL_TABLE_NOT_LOCKED = 1100;
-
-	private static final int H2_READ_ONLY = 90097;
 
 	private final String name;
 
@@ -138,7 +128,7 @@ final class FenceTable {
 			return Outcome.ACCEPTED;
 		}
 		catch (SQLException ex) {
-			boolean readOnly = READ_ONLY_TRANSACTION.equals(ex.getSQLState());
+			boolean readOnly = SqlErrors.isReadOnly(ex);
 			if (!readOnly && !SERIALIZATION_FAILURE.equals(ex.getSQLState())) {
 				throw ex;
 			}
@@ -181,10 +171,7 @@ final class FenceTable {
 					+ " (id, token, version) VALUES (?, 0, 0) ON DUPLICATE KEY UPDATE id = id", id);
 		}
 		catch (SQLException ex) {
-			if (ex.getErrorCode() == MYSQL_TABLE_NOT_LOCKED) {
-				return Outcome.TABLES_LOCKED;
-			}
-			if (READ_ONLY_TRANSACTION.equals(ex.getSQLState()) || MYSQL_READ_ONLY.contains(ex.getErrorCode())) {
+			if (SqlErrors.isReadOnly(ex)) {
 				return Outcome.ACCEPTED;
 			}
 			throw ex;
@@ -216,9 +203,6 @@ final class FenceTable {
 			}
 		}
 		catch (SQLException ex) {
-			if (ex.getErrorCode() == H2_READ_ONLY) {
-				return Outcome.ACCEPTED;
-			}
 			// A constraint violation means that the row exists.
 			if (!SqlErrors.isConstraintViolation(ex)) {
 				throw ex;
@@ -262,10 +246,7 @@ final class FenceTable {
 		OTHER_HOLDER,
 
 		/** The transaction's snapshot does not include a commit under the lock. */
-		STALE_SNAPSHOT,
-
-		/** MySQL's {@code LOCK TABLES} is in effect and excludes the fence table. */
-		TABLES_LOCKED
+		STALE_SNAPSHOT
 
 	}
 

@@ -16,7 +16,6 @@ import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
 
 import io.dlock.Lease;
 import io.dlock.LockLostException;
@@ -74,8 +73,6 @@ public final class JdbcFence {
 	 * a lease may write in one transaction what it has read in an earlier one.
 	 */
 	private final Map<Lease, Map<String, FenceState>> states = Collections.synchronizedMap(new WeakHashMap<>());
-
-	private final AtomicBoolean lockedTablesWarningLogged = new AtomicBoolean();
 
 	/**
 	 * Creates a fence that uses the given table.
@@ -257,10 +254,6 @@ public final class JdbcFence {
 					+ " retried. If the transaction accesses the database before it acquires the lock, acquire the"
 					+ " lock first, with @WithLock on the outermost method, or use the isolation level READ_COMMITTED",
 					lease, null);
-		}
-		if (outcome == Outcome.TABLES_LOCKED && !this.lockedTablesWarningLogged.getAndSet(true)) {
-			logger.warn("A transaction under lock '{}' was not fenced, because LOCK TABLES was in effect at its commit."
-					+ " Add '{} WRITE' to that statement", lease.key(), this.tableName);
 		}
 	}
 

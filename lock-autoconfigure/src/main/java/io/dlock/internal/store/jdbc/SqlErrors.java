@@ -23,13 +23,14 @@ final class SqlErrors {
 
 	private static final int MYSQL_LOCK_WAIT_TIMEOUT = 1205;
 
+	/** The error codes of a server that is a replica. */
 	private static final Set<Integer> MYSQL_READ_ONLY = Set.of(1290, 1836);
 
 	private SqlErrors() {
 	}
 
 	static boolean isReadOnly(SQLException ex) {
-		return hasState(ex, "25") || MYSQL_READ_ONLY.contains(ex.getErrorCode());
+		return hasState(ex, "25006") || MYSQL_READ_ONLY.contains(ex.getErrorCode());
 	}
 
 	static boolean isAuthenticationFailure(@Nullable Throwable ex) {
