@@ -26,6 +26,9 @@ import org.springframework.util.ReflectionUtils;
  */
 final class ApplicationBeans {
 
+	/** ShedLock's annotation, which is optional. */
+	static final String SCHEDULER_LOCK = "net.javacrumbs.shedlock.spring.annotation.SchedulerLock";
+
 	/** The classes that declare dlock's own beans. */
 	private static final Pattern DLOCK_CLASS = Pattern
 		.compile("io\\.dlock\\.(autoconfigure|test)\\.(\\w+Configuration(\\$\\w+)?|DlockProperties)");
@@ -44,6 +47,18 @@ final class ApplicationBeans {
 			.distinct()
 			.sorted()
 			.toList();
+	}
+
+	/**
+	 * Returns whether a bean has a method with one of the annotations. Only the interface
+	 * may have it, as with a Spring Data repository.
+	 */
+	static boolean hasMethodAnnotatedWith(Object bean, String... annotationNames) {
+		return Stream
+			.concat(Stream.of(AopProxyUtils.ultimateTargetClass(bean)), Stream.of(bean.getClass().getInterfaces()))
+			.filter((type) -> !isFrameworkClass(type.getName()))
+			.flatMap(ApplicationBeans::methods)
+			.anyMatch((method) -> isAnnotated(method, annotationNames));
 	}
 
 	private static boolean isAnnotated(Method method, String[] annotationNames) {

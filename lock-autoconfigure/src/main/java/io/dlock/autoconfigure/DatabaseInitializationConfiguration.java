@@ -23,23 +23,12 @@ class DatabaseInitializationConfiguration {
 		return () -> {
 			String[] initializers = beanFactory.getBeanDefinition(DatabaseInitializationConfiguration.class.getName())
 				.getDependsOn();
-			if (initializers != null && !isCalledFromMigration()) {
+			if (initializers != null) {
 				for (String initializer : initializers) {
 					initialize(beanFactory, initializer);
 				}
 			}
 		};
-	}
-
-	/**
-	 * A Java-based migration cannot wait for its own tool, which has already inspected
-	 * the schema.
-	 */
-	private static boolean isCalledFromMigration() {
-		return StackWalker.getInstance()
-			.walk((frames) -> frames.map(StackWalker.StackFrame::getClassName)
-				.anyMatch((name) -> name.startsWith("liquibase.")
-						|| name.equals("org.flywaydb.core.internal.command.DbMigrate")));
 	}
 
 	private static void initialize(ConfigurableListableBeanFactory beanFactory, String initializer) {
@@ -51,11 +40,10 @@ class DatabaseInitializationConfiguration {
 				throw ex;
 			}
 			// With this cause, Spring Boot would report a dependency cycle instead.
-			throw new IllegalStateException(
-					("A lock was requested while database initializer '%s' was being created, but"
-							+ " dlock's tables are only available after database initialization. Acquire the lock in a bean"
-							+ " that the initializer does not use. Flyway and Liquibase need no lock, because they have their own")
-						.formatted(initializer));
+			throw new IllegalStateException(("A lock was requested while database initializer '%s' was being created or"
+					+ " running, but dlock's tables are only available afterwards. Acquire the lock in a bean that the"
+					+ " initializer does not use. A migration needs no lock, because Flyway and Liquibase have their own")
+				.formatted(initializer));
 		}
 	}
 

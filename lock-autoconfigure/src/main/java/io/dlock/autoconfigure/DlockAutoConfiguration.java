@@ -20,6 +20,8 @@ import org.slf4j.LoggerFactory;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.support.DefaultSingletonBeanRegistry;
 import org.springframework.boot.actuate.endpoint.SanitizingFunction;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigureOrder;
@@ -75,6 +77,14 @@ public final class DlockAutoConfiguration {
 	}
 
 	@Bean
+	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+	@ConditionalOnMissingBean(LockRegistry.class)
+	static RegistryDependencyPostProcessor dlockRegistryDependencyPostProcessor(
+			ConfigurableListableBeanFactory beanFactory) {
+		return new RegistryDependencyPostProcessor(beanFactory);
+	}
+
+	@Bean(RegistryLifecycle.REGISTRY)
 	@ConditionalOnMissingBean(LockRegistry.class)
 	DefaultLockRegistry dlockRegistry(ObjectProvider<InMemoryLocks> memory, ObjectProvider<LockStore> stores,
 			LeaseSettings settings, DlockProperties properties, ContextEventDispatcher events,
@@ -144,6 +154,9 @@ public final class DlockAutoConfiguration {
 				() -> lifecycleProperties.getIfAvailable(LifecycleProperties::new).getTimeoutPerShutdownPhase(),
 				properties.commandTimeout());
 		managed.setOnDemandStarter(lifecycle::openOnDemand);
+		// The application's beans depend on the registry, not on its lifecycle.
+		((DefaultSingletonBeanRegistry) context.getBeanFactory()).registerDisposableBean(RegistryLifecycle.REGISTRY,
+				lifecycle::destroy);
 		return lifecycle;
 	}
 

@@ -15,7 +15,6 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
@@ -48,7 +47,7 @@ public final class DlockShedLockAutoConfiguration {
 	@Lazy(false) // ShedLock's first lookup may come from a destruction callback.
 	@ConditionalOnBean(DefaultLockRegistry.class)
 	@ConditionalOnMissingBean
-	LockProvider dlockLockProvider(ObjectProvider<LockRegistry> locks) {
+	LockProvider dlockLockProvider(LockRegistry locks) {
 		return (lock) -> registry(locks)
 			.obtain(lock.getName(), LockKind.JOB, LockOptions.defaults().withMaxHold(lock.getLockAtMostFor()),
 					lock.getLockAtLeastFor(), null)
@@ -56,8 +55,8 @@ public final class DlockShedLockAutoConfiguration {
 			.map((lease) -> lease::close);
 	}
 
-	private static DefaultLockRegistry registry(ObjectProvider<LockRegistry> locks) {
-		if (RegistryLifecycle.unwrap(locks.getObject()) instanceof DefaultLockRegistry registry) {
+	private static DefaultLockRegistry registry(LockRegistry locks) {
+		if (RegistryLifecycle.unwrap(locks) instanceof DefaultLockRegistry registry) {
 			return registry;
 		}
 		throw new IllegalStateException("ShedLock requires dlock's own LockRegistry, but that bean has been replaced."

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Supplier;
 
-import io.dlock.autoconfigure.ConnectionFactoryLifecycle.LateStoppingConnectionFactory;
+import io.dlock.autoconfigure.ConnectionFactoryPrerequisite.LateStoppingConnectionFactory;
 import io.dlock.autoconfigure.RotatingCredentials.Settings;
 import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.ClientOptions;

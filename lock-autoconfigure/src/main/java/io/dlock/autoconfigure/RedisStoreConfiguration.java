@@ -37,8 +37,8 @@ class RedisStoreConfiguration {
 	private static final Logger logger = LoggerFactory.getLogger(RedisStoreConfiguration.class);
 
 	@Bean
-	ConnectionFactoryLifecycle dlockConnectionFactoryLifecycle(ConfigurableApplicationContext context) {
-		return new ConnectionFactoryLifecycle(
+	ConnectionFactoryPrerequisite dlockConnectionFactoryPrerequisite(ConfigurableApplicationContext context) {
+		return new ConnectionFactoryPrerequisite(
 				context.getBean(RedisConnectionConfiguration.CONNECTION_FACTORY, LettuceConnectionFactory.class),
 				context);
 	}

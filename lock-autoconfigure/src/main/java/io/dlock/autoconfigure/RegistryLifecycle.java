@@ -1,25 +1,20 @@
 package io.dlock.autoconfigure;
 
 import java.time.Duration;
-import java.util.HashSet;
-import java.util.List;
-import java.util.Set;
+import java.util.Collection;
 import java.util.function.Supplier;
 
 import io.dlock.LockRegistry;
+import io.dlock.LockRegistryClosedException;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.InstanceStatus;
-import io.dlock.internal.memory.InMemoryLocks;
-import io.dlock.internal.store.LockStore;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.beans.factory.BeanCreationNotAllowedException;
-import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.ObjectProvider;
-import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.event.ContextClosedEvent;
@@ -34,12 +29,15 @@ import org.springframework.context.event.EventListener;
  * <li>When the context closes, {@link #stop()} runs after web servers, schedulers and
  * executors have stopped. It gives work that Spring does not track, such as that on
  * virtual threads, one more shutdown phase to finish.</li>
- * <li>{@link #destroy()} stops the registry after the other beans have been
- * destroyed.</li>
+ * <li>{@link #destroy()} is the destruction callback of the registry's bean, so Spring
+ * invokes it after destroying the beans that depend on the registry.</li>
  * </ol>
  * When the context is only paused, {@link #stop()} stops the registry immediately.
  */
-final class RegistryLifecycle implements SmartLifecycle, DisposableBean {
+final class RegistryLifecycle implements SmartLifecycle {
+
+	/** The name of the registry's bean. */
+	static final String REGISTRY = "dlockRegistry";
 
 	private static final Logger logger = LoggerFactory.getLogger(RegistryLifecycle.class);
 
@@ -85,6 +83,11 @@ final class RegistryLifecycle implements SmartLifecycle, DisposableBean {
 
 	/** Opens the registry for an initialization or destruction callback. */
 	void openOnDemand() {
+		if (this.state == State.DESTROYED && this.context.isActive()) {
+			throw new LockRegistryClosedException("Locks are no longer available because the LockRegistry has been"
+					+ " destroyed. To lock in a destruction callback, inject the registry into that bean, or annotate"
+					+ " the bean with @DependsOn(\"" + REGISTRY + "\")");
+		}
 		if (!canOpenOnDemand()) {
 			return;
 		}
@@ -112,10 +115,11 @@ final class RegistryLifecycle implements SmartLifecycle, DisposableBean {
 	}
 
 	private void prepareStore() {
-		this.context.getBeanFactory()
-			.getBeansOfType(StorePrerequisite.class, false, false)
-			.values()
-			.forEach(StorePrerequisite::prepare);
+		prerequisites().forEach(StorePrerequisite::prepare);
+	}
+
+	private Collection<StorePrerequisite> prerequisites() {
+		return this.context.getBeanFactory().getBeansOfType(StorePrerequisite.class, false, false).values();
 	}
 
 	@Override
@@ -147,53 +151,15 @@ final class RegistryLifecycle implements SmartLifecycle, DisposableBean {
 		this.registry.finishWork(gracePeriod, this.storeTimeout);
 		Duration remaining = gracePeriod.minusNanos(System.nanoTime() - start);
 		this.remainingGracePeriod = remaining.isNegative() ? Duration.ZERO : remaining;
-	}
-
-	@Override
-	public void destroy() {
-		try {
-			if (this.context.isClosed()) {
-				destroyRemainingBeans();
-			}
-		}
-		finally {
-			setState(State.DESTROYED);
+		if (!prerequisites().stream().allMatch(StorePrerequisite::lastsUntilDestruction)) {
+			// This is the last opportunity to release the remaining locks.
 			this.registry.stop(this.remainingGracePeriod, this.storeTimeout);
 		}
 	}
 
-	/**
-	 * Destroys the remaining singletons in Spring's usual order, except for those that
-	 * the registry needs. A bean that locks through an annotation or ShedLock has no
-	 * dependency on the registry, so Spring might otherwise destroy it after the
-	 * registry.
-	 */
-	private void destroyRemainingBeans() {
-		if (!(this.context.getBeanFactory() instanceof DefaultListableBeanFactory beanFactory)) {
-			return;
-		}
-		Set<String> required = new HashSet<>();
-		for (Class<?> type : List.of(RegistryLifecycle.class, LockStore.class, InMemoryLocks.class,
-				StorePrerequisite.class)) {
-			for (String name : beanFactory.getBeanNamesForType(type, false, false)) {
-				addWithDependencies(beanFactory, name, required);
-			}
-		}
-		addWithDependencies(beanFactory, RedisConnectionConfiguration.CONNECTION_FACTORY, required);
-		String[] names = beanFactory.getSingletonNames();
-		for (int i = names.length - 1; i >= 0; i--) {
-			if (!required.contains(names[i]) && beanFactory.containsBeanDefinition(names[i])) {
-				beanFactory.destroySingleton(names[i]);
-			}
-		}
-	}
-
-	private static void addWithDependencies(DefaultListableBeanFactory beanFactory, String name, Set<String> names) {
-		if (names.add(name)) {
-			for (String dependency : beanFactory.getDependenciesForBean(name)) {
-				addWithDependencies(beanFactory, dependency, names);
-			}
-		}
+	void destroy() {
+		setState(State.DESTROYED);
+		this.registry.stop(this.remainingGracePeriod, this.storeTimeout);
 	}
 
 	private synchronized void setState(State state) {

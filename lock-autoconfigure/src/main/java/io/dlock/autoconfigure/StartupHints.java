@@ -1,6 +1,8 @@
 package io.dlock.autoconfigure;
 
+import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Stream;
 
 import io.dlock.DistributedLock;
 import io.dlock.LockRegistry;
@@ -41,8 +43,6 @@ final class StartupHints {
 	/** Excludes dlock.jdbc.initialize-schema, which also applies to the fence table. */
 	private static final List<String> JDBC_PROPERTIES = List.of("dlock.jdbc.data-source", "dlock.jdbc.table-prefix",
 			"dlock.jdbc.connection-lifetime");
-
-	private static final String SCHEDULER_LOCK = "net.javacrumbs.shedlock.spring.annotation.SchedulerLock";
 
 	private final ConfigurableApplicationContext context;
 
@@ -127,7 +127,7 @@ final class StartupHints {
 					|| type.getName().startsWith("net.javacrumbs.shedlock."))
 				|| !this.beans
 					.methodsAnnotatedWith(WithLock.class.getName(), SingletonJob.class.getName(),
-							SingletonWorker.class.getName(), SCHEDULER_LOCK)
+							SingletonWorker.class.getName(), ApplicationBeans.SCHEDULER_LOCK)
 					.isEmpty();
 	}
 
@@ -141,10 +141,17 @@ final class StartupHints {
 	 * container or test.
 	 */
 	private boolean exitsAfterStartup() {
-		return this.context.getBeanFactory().getRegisteredScope("request") == null && Thread.getAllStackTraces()
-			.keySet()
-			.stream()
-			.allMatch((thread) -> thread.isDaemon() || thread.equals(Thread.currentThread()));
+		return this.context.getBeanFactory().getRegisteredScope("request") == null
+				&& liveThreads().allMatch((thread) -> thread.isDaemon() || thread.equals(Thread.currentThread()));
+	}
+
+	private static Stream<Thread> liveThreads() {
+		ThreadGroup root = Thread.currentThread().getThreadGroup();
+		while (root.getParent() != null) {
+			root = root.getParent();
+		}
+		Thread[] threads = new Thread[2 * root.activeCount()];
+		return Arrays.stream(threads, 0, root.enumerate(threads));
 	}
 
 }

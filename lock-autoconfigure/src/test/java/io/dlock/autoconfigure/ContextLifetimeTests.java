@@ -1,10 +1,14 @@
 package io.dlock.autoconfigure;
 
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+
 import javax.sql.DataSource;
 
 import io.dlock.Lease;
@@ -13,6 +17,7 @@ import io.dlock.LockRegistryClosedException;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.autoconfigure.DlockProperties.Store;
+import io.dlock.context.CurrentLock;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
 import io.dlock.internal.core.DefaultLockRegistry;
@@ -23,6 +28,10 @@ import io.dlock.testing.RedisServer;
 import io.dlock.testing.TestApplications;
 import jakarta.annotation.PostConstruct;
 import jakarta.annotation.PreDestroy;
+import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
+import net.javacrumbs.shedlock.core.LockAssert;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +42,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.context.LifecycleAutoConfiguration;
@@ -63,6 +74,8 @@ import static org.mockito.Mockito.mock;
 @ExtendWith(OutputCaptureExtension.class)
 class ContextLifetimeTests {
 
+	private static final List<String> WAYS_OF_LOCKING = List.of("locked", "job", "shedlock", "provider", "registry");
+
 	private static @Nullable RedisServer redis;
 
 	private final Journal journal = new Journal();
@@ -84,36 +97,53 @@ class ContextLifetimeTests {
 		return redis.port();
 	}
 
-	/** The caller is created before dlock's beans and has no dependency on them. */
 	@ParameterizedTest
 	@EnumSource
-	void annotationsWorkInCallbacks(Store store) {
-		runner(store).withUserConfiguration(ShedLock.class)
-			.withBean(AnnotationCaller.class)
-			.withBean(AnnotatedService.class)
-			.run((context) -> assertThat(this.journal.entries).containsExactly("locked", "job", "shedlock"));
-		assertThat(this.journal.entries).containsExactly("locked", "job", "shedlock", "locked", "job", "shedlock");
+	void everyWayOfLockingWorksInBothCallbacks(Store store) {
+		withCallers(runner(store)).withPropertyValues("lock-on-init=true").run((context) -> {
+			assertThat(this.journal.entries).containsExactlyElementsOf(WAYS_OF_LOCKING);
+			this.journal.entries.clear();
+		});
+		assertThat(this.journal.entries).containsExactlyInAnyOrderElementsOf(WAYS_OF_LOCKING);
 	}
 
+	/** The callers are created first, so by default Spring would destroy them last. */
 	@ParameterizedTest
 	@EnumSource
-	void annotationsWorkOnDestructionOfBeanCreatedBeforeRegistry(Store store) {
-		runner(store).withUserConfiguration(ShedLock.class)
-			.withBean(Cleanup.class)
-			.withBean(AnnotatedService.class)
-			.run((context) -> assertThat(context).hasNotFailed());
-		assertThat(this.journal.entries).containsExactly("locked", "job", "shedlock");
+	void everyWayOfLockingWorksOnDestructionOfBeanCreatedBeforeRegistry(Store store) {
+		withCallers(runner(store)).run((context) -> assertThat(context).hasNotFailed());
+		assertThat(this.journal.entries).containsExactlyInAnyOrderElementsOf(WAYS_OF_LOCKING);
 	}
 
 	@Test
-	void annotationsWorkOnDestructionWithLazyInitialization() {
-		runner(Store.MEMORY).withUserConfiguration(ShedLock.class)
+	void everyWayOfLockingWorksOnDestructionWithLazyInitialization() {
+		withCallers(runner(Store.MEMORY))
 			.withInitializer(
 					(context) -> context.addBeanFactoryPostProcessor(new LazyInitializationBeanFactoryPostProcessor()))
-			.withBean(Cleanup.class)
-			.withBean(AnnotatedService.class)
-			.run((context) -> context.getBean(Cleanup.class));
-		assertThat(this.journal.entries).containsExactly("locked", "job", "shedlock");
+			.run((context) -> context.getBeansOfType(Caller.class));
+		assertThat(this.journal.entries).containsExactlyInAnyOrderElementsOf(WAYS_OF_LOCKING);
+	}
+
+	private static ApplicationContextRunner withCallers(ApplicationContextRunner runner) {
+		return runner.withUserConfiguration(Callers.class)
+			.withBean(LockedService.class)
+			.withBean(JobService.class)
+			.withBean(ShedLockService.class);
+	}
+
+	@Test
+	void lockOnDestructionWithoutDependencyOnRegistryExplainsRemedy(CapturedOutput output) {
+		runner(Store.MEMORY).withBean(LookupCaller.class).run((context) -> assertThat(context).hasNotFailed());
+		assertThat(this.journal.entries).isEmpty();
+		assertThat(output).contains("LockRegistryClosedException", "@DependsOn(\"dlockRegistry\")");
+	}
+
+	@Test
+	void lockOnDestructionWithDependsOnWorks() {
+		runner(Store.MEMORY)
+			.withBean(LookupCaller.class, LookupCaller::new, (bean) -> bean.setDependsOn("dlockRegistry"))
+			.run((context) -> assertThat(context).hasNotFailed());
+		assertThat(this.journal.entries).containsExactly("lookup");
 	}
 
 	@ParameterizedTest
@@ -173,13 +203,29 @@ class ContextLifetimeTests {
 	}
 
 	@Test
-	void replacedConnectionFactoryWorksOnDestruction() {
+	void replacedConnectionFactoryIsNotRestartedForDestruction(CapturedOutput output) {
+		LettuceConnectionFactory factory = new LettuceConnectionFactory("127.0.0.1", redisPort());
 		runner(Store.REDIS)
-			.withBean(RedisConnectionConfiguration.CONNECTION_FACTORY, LettuceConnectionFactory.class,
-					() -> new LettuceConnectionFactory("127.0.0.1", redisPort()))
+			.withBean(RedisConnectionConfiguration.CONNECTION_FACTORY, LettuceConnectionFactory.class, () -> factory)
 			.withBean(RegistryCaller.class)
+			.withBean(LifetimeHolder.class)
 			.run((context) -> assertThat(context).hasNotFailed());
-		assertThat(this.journal.entries).containsExactly("init", "destroy");
+		assertThat(this.journal.entries).containsExactly("init", "valid: false");
+		assertThat(redis.hasLock("lifetime")).as("released before the factory stops").isFalse();
+		assertThat(output).contains("LockRegistryClosedException", "defines the bean 'dlockRedisConnectionFactory'")
+			.doesNotContain("is unavailable");
+	}
+
+	@Test
+	void replacedConnectionFactoryIsNotStartedForInitialization() {
+		LettuceConnectionFactory factory = new LettuceConnectionFactory("127.0.0.1", redisPort());
+		factory.setEarlyStartup(false);
+		runner(Store.REDIS)
+			.withBean(RedisConnectionConfiguration.CONNECTION_FACTORY, LettuceConnectionFactory.class, () -> factory)
+			.withBean(RegistryCaller.class)
+			.run((context) -> assertThat(context).getFailure()
+				.rootCause()
+				.hasMessageContaining("'dlockRedisConnectionFactory' has not been started"));
 	}
 
 	@Test
@@ -270,61 +316,107 @@ class ContextLifetimeTests {
 
 	@Configuration(proxyBeanMethods = false)
 	@EnableSchedulerLock(defaultLockAtMostFor = "1m")
-	static class ShedLock {
+	static class Callers {
 
-	}
-
-	static class AnnotatedService {
-
-		private final Journal journal;
-
-		AnnotatedService(Journal journal) {
-			this.journal = journal;
+		@Bean
+		Caller lockedCaller(LockedService service) {
+			return new Caller(service::run);
 		}
 
-		@WithLock("locked")
-		public void locked() {
-			this.journal.add("locked");
+		@Bean
+		Caller jobCaller(JobService service) {
+			return new Caller(service::run);
 		}
 
-		@SingletonJob("job")
-		public void job() {
-			this.journal.add("job");
+		@Bean
+		Caller shedLockCaller(ShedLockService service) {
+			return new Caller(service::run);
 		}
 
-		@SchedulerLock(name = "shedlock")
-		public void shedLock() {
-			this.journal.add("shedlock");
+		@Bean
+		Caller providerCaller(LockProvider provider) {
+			return new Caller((journal) -> new DefaultLockingTaskExecutor(provider).executeWithLock(
+					(Runnable) () -> journal.add("provider"),
+					new LockConfiguration(Instant.now(), "provider", Duration.ofMinutes(1), Duration.ZERO)));
 		}
 
-	}
-
-	static class Cleanup {
-
-		private final AnnotatedService service;
-
-		Cleanup(AnnotatedService service) {
-			this.service = service;
-		}
-
-		@PreDestroy
-		void callService() {
-			this.service.locked();
-			this.service.job();
-			this.service.shedLock();
+		@Bean
+		Caller registryCaller(LockRegistry locks) {
+			return new Caller((journal) -> locks.obtain("registry").run(() -> journal.add("registry")));
 		}
 
 	}
 
-	static class AnnotationCaller extends Cleanup {
+	static class Caller {
 
-		AnnotationCaller(AnnotatedService service) {
-			super(service);
+		private final Consumer<Journal> work;
+
+		@Autowired
+		private Journal journal;
+
+		@Value("${lock-on-init:false}")
+		private boolean lockOnInit;
+
+		Caller(Consumer<Journal> work) {
+			this.work = work;
 		}
 
 		@PostConstruct
 		void init() {
-			callService();
+			if (this.lockOnInit) {
+				this.work.accept(this.journal);
+			}
+		}
+
+		@PreDestroy
+		void destroy() {
+			this.work.accept(this.journal);
+		}
+
+	}
+
+	static class LockedService {
+
+		@WithLock("locked")
+		public void run(Journal journal) {
+			CurrentLock.assertHeld();
+			journal.add("locked");
+		}
+
+	}
+
+	static class JobService {
+
+		@SingletonJob("job")
+		public void run(Journal journal) {
+			CurrentLock.assertHeld();
+			journal.add("job");
+		}
+
+	}
+
+	static class ShedLockService {
+
+		@SchedulerLock(name = "shedlock")
+		public void run(Journal journal) {
+			LockAssert.assertLocked();
+			journal.add("shedlock");
+		}
+
+	}
+
+	/** Spring does not record a lookup as a dependency. */
+	static class LookupCaller {
+
+		@Autowired
+		private ObjectProvider<LockRegistry> locks;
+
+		@Autowired
+		private Journal journal;
+
+		@PreDestroy
+		void destroy() {
+			this.locks.getObject().obtain("lookup").run(() -> this.journal.add("lookup"));
 		}
 
 	}

@@ -37,8 +37,17 @@ class MigrationToolTests {
 	@Test
 	void tablesAreCreatedAfterFlyway() {
 		this.runner.withConfiguration(AutoConfigurations.of(FlywayAutoConfiguration.class))
-			.withBean(V1__Lock.class)
+			.withBean(V1__Empty.class)
 			.run((context) -> assertThat(tables(context)).contains("flyway_schema_history", "DLOCK_LOCKS"));
+	}
+
+	@Test
+	void lockInMigrationFailsStartup() {
+		this.runner.withConfiguration(AutoConfigurations.of(FlywayAutoConfiguration.class))
+			.withBean(V1__Lock.class)
+			.run((context) -> assertThat(context).getFailure()
+				.rootCause()
+				.hasMessageContainingAll("'flywayInitializer'", "A migration needs no lock"));
 	}
 
 	/** The change log has a precondition that dlock's tables do not exist. */
@@ -60,6 +69,14 @@ class MigrationToolTests {
 		EarlyLock(LockRegistry locks) {
 			locks.obtain("early").run(() -> {
 			});
+		}
+
+	}
+
+	static class V1__Empty extends BaseJavaMigration {
+
+		@Override
+		public void migrate(Context context) {
 		}
 
 	}

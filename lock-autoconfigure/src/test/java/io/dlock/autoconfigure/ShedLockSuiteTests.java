@@ -2,9 +2,7 @@ package io.dlock.autoconfigure;
 
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 
-import io.dlock.LockRegistry;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.LeaseSettings;
 import io.dlock.internal.store.redis.RedisStoreFixture;
@@ -14,8 +12,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
-
-import org.springframework.beans.factory.support.StaticListableBeanFactory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -44,13 +40,11 @@ class ShedLockSuiteTests extends AbstractLockProviderIntegrationTest {
 
 	@Override
 	protected LockProvider getLockProvider() {
-		StaticListableBeanFactory beans = new StaticListableBeanFactory(Map.of("locks", this.locks));
-		return new DlockShedLockAutoConfiguration().dlockLockProvider(beans.getBeanProvider(LockRegistry.class));
+		return new DlockShedLockAutoConfiguration().dlockLockProvider(this.locks);
 	}
 
 	@Override
 	protected void assertUnlocked(String name) {
-		// An expired lock is released asynchronously.
 		await().untilAsserted(() -> assertThat(this.locks.holder(name)).isEmpty());
 	}
 

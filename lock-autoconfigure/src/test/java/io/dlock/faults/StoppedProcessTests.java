@@ -1,6 +1,7 @@
 package io.dlock.faults;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -81,14 +82,12 @@ class StoppedProcessTests {
 		assertThat(this.applications.events("process", EventType.RELEASED, "stock")).hasSize(1);
 	}
 
-	/**
-	 * The worker is blocked in {@code System.exit}, so waiting would use up the 30 s
-	 * phase timeout.
-	 */
+	/** The worker is blocked in {@code System.exit}, so its shutdown phase times out. */
 	@Test
-	void shutdownDoesNotWaitForWorkerThatCalledExit() {
-		TestApplicationProcess exiting = this.applications.process("exiting", List.of(),
-				TestApplications.storeProperties(this.redis.port()), Exiting.class);
+	void shutdownCompletesWhenWorkerCallsExit() {
+		List<String> properties = new ArrayList<>(TestApplications.storeProperties(this.redis.port()));
+		properties.add("spring.lifecycle.timeout-per-shutdown-phase=1s");
+		TestApplicationProcess exiting = this.applications.process("exiting", List.of(), properties, Exiting.class);
 		exiting.call((node) -> {
 			node.context().registerShutdownHook();
 			node.bean(Exiting.class).mayExit.countDown();

@@ -1,11 +1,8 @@
 package io.dlock.internal.core;
 
 import java.time.Duration;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Stream;
 
 import io.dlock.LockKind;
 import io.dlock.internal.core.RegistrySession.Phase;
@@ -32,7 +29,8 @@ final class GracefulShutdown {
 	/** Measured in real time, because the session's timer may be a test clock. */
 	private final long gracePeriodEnd;
 
-	private final Set<Long> shutdownThreadIds;
+	/** Waiting for this thread to release its locks would only delay the shutdown. */
+	private final long shutdownThreadId = Thread.currentThread().getId();
 
 	private boolean interrupted;
 
@@ -47,7 +45,6 @@ final class GracefulShutdown {
 		this.timeout = timeout;
 		this.interrupted = Thread.interrupted();
 		this.gracePeriodEnd = System.nanoTime() + gracePeriod.toNanos();
-		this.shutdownThreadIds = findShutdownThreadIds();
 	}
 
 	/**
@@ -61,7 +58,7 @@ final class GracefulShutdown {
 		// A waiter may have been granted its lock just before it was cancelled.
 		awaitWorkDuringGracePeriod();
 		if (this.interrupted || System.nanoTime() - this.gracePeriodEnd >= 0) {
-			leasesInUse().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadIds));
+			leasesInUse().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
 			await(this::isWorkFinished);
 		}
 		await(this.session.events::isIdle);
@@ -80,7 +77,7 @@ final class GracefulShutdown {
 		cancelWaiters();
 		// A waiter may have been granted its lock just before it was cancelled.
 		awaitWorkDuringGracePeriod();
-		this.session.leases().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadIds));
+		this.session.leases().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
 		await(this::isWorkFinished);
 		await(this.session.releaseRetrier::isIdle);
 		awaitJobOutcomes();
@@ -141,7 +138,7 @@ final class GracefulShutdown {
 		return this.session.leases()
 			.stream()
 			.filter((lease) -> lease.definition.kind() != LockKind.LEADERSHIP && !this.session.isStartupLease(lease))
-			.filter((lease) -> lease.isUsedOutside(this.shutdownThreadIds))
+			.filter((lease) -> lease.isUsedOutside(this.shutdownThreadId))
 			.toList();
 	}
 
@@ -184,21 +181,6 @@ final class GracefulShutdown {
 		if (this.interrupted) {
 			Thread.currentThread().interrupt();
 		}
-	}
-
-	/**
-	 * Returns the current thread and any thread that is blocked in {@code System.exit()}.
-	 * Waiting for them to release their locks would only delay the shutdown.
-	 */
-	private static Set<Long> findShutdownThreadIds() {
-		Set<Long> threadIds = new HashSet<>();
-		threadIds.add(Thread.currentThread().getId());
-		Thread.getAllStackTraces().forEach((thread, stack) -> {
-			if (Stream.of(stack).anyMatch((frame) -> frame.getClassName().equals("java.lang.Shutdown"))) {
-				threadIds.add(thread.getId());
-			}
-		});
-		return threadIds;
 	}
 
 }

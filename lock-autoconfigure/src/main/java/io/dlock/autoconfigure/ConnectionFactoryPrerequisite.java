@@ -1,62 +1,43 @@
 package io.dlock.autoconfigure;
 
+import io.dlock.LockRegistryClosedException;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationContextAware;
 import org.springframework.context.ConfigurableApplicationContext;
-import org.springframework.context.SmartLifecycle;
 import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 /**
- * Keeps dlock's connection factory running for destruction callbacks. Spring stops all
- * connection factories before it destroys the first bean.
+ * Requires a running connection factory. Spring stops connection factories before it
+ * destroys the first bean, so only dlock's own factory serves destruction callbacks.
  */
-final class ConnectionFactoryLifecycle implements SmartLifecycle, StorePrerequisite {
+record ConnectionFactoryPrerequisite(LettuceConnectionFactory factory,
+		ConfigurableApplicationContext context) implements StorePrerequisite {
 
-	private final LettuceConnectionFactory factory;
-
-	private final ConfigurableApplicationContext context;
-
-	private volatile boolean running;
-
-	ConnectionFactoryLifecycle(LettuceConnectionFactory factory, ConfigurableApplicationContext context) {
-		this.factory = factory;
-		this.context = context;
-	}
-
-	/** Restarts the factory if the context was paused before it was closed. */
 	@Override
 	public void prepare() {
-		this.factory.start();
-	}
-
-	@Override
-	public void start() {
-		this.running = true;
-	}
-
-	/**
-	 * Restarts a factory that the application supplied, which Spring has just stopped.
-	 */
-	@Override
-	public void stop() {
-		this.running = false;
-		if (this.context.isClosed()) {
-			this.factory.start();
+		if (this.factory instanceof LateStoppingConnectionFactory own) {
+			own.start(); // The context may have been paused before it was closed.
+		}
+		else if (this.context.isClosed()) {
+			throw new LockRegistryClosedException(("Locks are no longer available because the application defines the"
+					+ " bean '%s', which Spring stops before it destroys beans. Acquire the lock in a ContextClosedEvent"
+					+ " listener, or replace that bean with dlock.* properties or DlockConnectionDetails")
+				.formatted(RedisConnectionConfiguration.CONNECTION_FACTORY));
+		}
+		else if (!this.factory.isRunning()) {
+			throw new IllegalStateException(("Locks are not available because the bean '%s' has not been started."
+					+ " Leave its earlyStartup and autoStartup properties enabled")
+				.formatted(RedisConnectionConfiguration.CONNECTION_FACTORY));
 		}
 	}
 
 	@Override
-	public boolean isRunning() {
-		return this.running;
-	}
-
-	@Override
-	public int getPhase() {
-		return Integer.MIN_VALUE;
+	public boolean lastsUntilDestruction() {
+		return this.factory instanceof LateStoppingConnectionFactory;
 	}
 
 	/**
