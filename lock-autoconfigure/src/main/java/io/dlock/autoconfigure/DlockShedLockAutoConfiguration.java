@@ -2,15 +2,19 @@ package io.dlock.autoconfigure;
 
 import java.time.Duration;
 
+import io.dlock.Lease;
 import io.dlock.LockKind;
 import io.dlock.LockOptions;
 import io.dlock.LockRegistry;
+import io.dlock.LossReason;
 import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
 import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.HeldLease;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockConfigurationExtractor;
 import net.javacrumbs.shedlock.core.LockProvider;
+import net.javacrumbs.shedlock.core.SimpleLock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,7 +56,19 @@ public final class DlockShedLockAutoConfiguration {
 			.obtain(lock.getName(), LockKind.JOB, LockOptions.defaults().withMaxHold(lock.getLockAtMostFor()),
 					lock.getLockAtLeastFor(), null)
 			.tryAcquire()
-			.map((lease) -> lease::close);
+			.map(DlockShedLockAutoConfiguration::toSimpleLock);
+	}
+
+	/**
+	 * ShedLock frees a lock at {@code lockAtMostFor}, even if the task is still running.
+	 */
+	private static SimpleLock toSimpleLock(Lease lease) {
+		lease.onLost((reason) -> {
+			if (reason == LossReason.MAX_HOLD_EXCEEDED) {
+				HeldLease.releaseForAllHandles(lease);
+			}
+		});
+		return lease::close;
 	}
 
 	private static DefaultLockRegistry registry(LockRegistry locks) {

@@ -2,6 +2,8 @@ package io.dlock.autoconfigure;
 
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -14,11 +16,14 @@ import io.dlock.LockHolder;
 import io.dlock.LockRegistry;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.LockStoreUnavailableException;
+import io.dlock.StaleLockException;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.memory.InMemoryLocks;
 import io.dlock.internal.schedule.JobOperations;
+import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
+import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock.InterceptMode;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
@@ -31,14 +36,18 @@ import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.core.annotation.AliasFor;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
+import org.springframework.transaction.TransactionStatus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -70,6 +79,43 @@ class DlockShedLockAutoConfigurationTests {
 			assertThat(locks.registry().holder("report")).isEmpty();
 			assertThat(context.getBean(JobOperations.class).unprotectedTasks()).isEmpty();
 		});
+	}
+
+	@Test
+	void lockIsFreedAfterLockAtMostFor() {
+		this.contexts.withPropertyValues("dlock.ttl=1h").run(this::assertLockIsFreedAfterLockAtMostFor);
+	}
+
+	/** A transaction would otherwise keep the lock until it completes. */
+	@Test
+	void lockInTransactionIsFreedAfterLockAtMostForAndCommitIsRejected() {
+		DataSourceTransactionManager manager = new DataSourceTransactionManager(
+				new DriverManagerDataSource("jdbc:h2:mem:shedlock"));
+		this.contexts.withPropertyValues("dlock.ttl=1h")
+			.withBean(DataSourceTransactionManager.class, () -> manager)
+			.run((context) -> {
+				TransactionStatus transaction = manager.getTransaction(null);
+				try {
+					assertLockIsFreedAfterLockAtMostFor(context);
+				}
+				finally {
+					assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> manager.commit(transaction));
+				}
+			});
+	}
+
+	private void assertLockIsFreedAfterLockAtMostFor(ApplicationContext context) {
+		InMemoryLocks locks = context.getBean(InMemoryLocks.class);
+		SimpleLock lock = context.getBean(LockProvider.class)
+			.lock(new LockConfiguration(Instant.now(), "report", Duration.ofMinutes(2), Duration.ZERO))
+			.orElseThrow();
+		locks.advance(Duration.ofMinutes(1));
+		assertThat(locks.registry().holder("report")).isPresent();
+		locks.advance(Duration.ofMinutes(1));
+		await().until(() -> locks.registry().holder("report").isEmpty());
+		locks.holdElsewhere("report");
+		lock.unlock();
+		assertThat(locks.registry().holder("report")).as("the next holder").isPresent();
 	}
 
 	@Test

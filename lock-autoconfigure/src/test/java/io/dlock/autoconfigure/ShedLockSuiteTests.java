@@ -14,7 +14,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 /**
  * Runs ShedLock's published test suite against dlock's {@link LockProvider}.
@@ -45,7 +44,7 @@ class ShedLockSuiteTests extends AbstractLockProviderIntegrationTest {
 
 	@Override
 	protected void assertUnlocked(String name) {
-		await().untilAsserted(() -> assertThat(this.locks.holder(name)).isEmpty());
+		assertThat(this.locks.holder(name)).isEmpty();
 	}
 
 	@Override
