@@ -11,6 +11,10 @@ import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
+import io.dlock.event.LockFailedEvent;
+import io.dlock.event.LockListeningEvent;
+import io.dlock.event.LockLostEvent;
+import io.dlock.event.LockReleasedEvent;
 import io.dlock.internal.core.DefaultLockRegistry;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,6 +48,9 @@ final class StartupHints {
 	private static final List<String> JDBC_PROPERTIES = List.of("dlock.jdbc.data-source", "dlock.jdbc.table-prefix",
 			"dlock.jdbc.connection-lifetime");
 
+	private static final List<Class<?>> EVENT_TYPES = List.of(LockAcquiredEvent.class, LockReleasedEvent.class,
+			LockFailedEvent.class, LockListeningEvent.class, LockLostEvent.class);
+
 	private final ConfigurableApplicationContext context;
 
 	private final ApplicationBeans beans;
@@ -59,6 +66,9 @@ final class StartupHints {
 	@EventListener
 	void onRefreshed(ContextRefreshedEvent event) {
 		if (event.getApplicationContext() != this.context) {
+			if (event.getApplicationContext() instanceof ConfigurableApplicationContext child) {
+				reportChildContext(child);
+			}
 			return;
 		}
 		if (this.context.containsLocalBean(JdbcStoreConfiguration.class.getName())) {
@@ -66,6 +76,31 @@ final class StartupHints {
 		}
 		if (this.context.containsLocalBean(RedisStoreConfiguration.class.getName())) {
 			reportIgnoredProperties(JDBC_PROPERTIES, "Redis", "jdbc");
+		}
+	}
+
+	/** A child that shares this context's registry has no events or elections. */
+	private void reportChildContext(ConfigurableApplicationContext child) {
+		if (child.getBeanNamesForType(LockRegistry.class, false, false).length > 0) {
+			return;
+		}
+		if (hasLockEventListener(child)) {
+			logger.warn(
+					"Child context '{}' will not receive lock events, because they are published in the context that"
+							+ " owns the LockRegistry. Move its lock event listeners to context '{}'",
+					child.getId(), this.context.getId());
+		}
+		List<String> ignoredKeys = Binder.get(child.getEnvironment())
+			.bind("dlock.leader-election.keys", Bindable.listOf(String.class))
+			.orElse(List.of())
+			.stream()
+			.filter((key) -> !this.properties.leaderElection().keys().contains(key))
+			.toList();
+		if (!ignoredKeys.isEmpty()) {
+			logger.warn(
+					"Child context '{}' ignores dlock.leader-election.keys {}, because only the context that owns the"
+							+ " LockRegistry joins elections. Set the property in context '{}'",
+					child.getId(), ignoredKeys, this.context.getId());
 		}
 	}
 
@@ -88,7 +123,7 @@ final class StartupHints {
 			return;
 		}
 		boolean candidate = registry.hasLeaderships() || !this.properties.leaderElection().keys().isEmpty();
-		if (!candidate && hasLockEventListener() && !appearsToUseLocks()) {
+		if (!candidate && hasLockEventListener(this.context) && !appearsToUseLocks()) {
 			logger
 				.info("The application listens for lock events, but nothing appears to acquire a lock, so none will be published."
 						+ " To elect a leader, set dlock.leader-election.keys. Otherwise, use LockRegistry or one of dlock's annotations");
@@ -100,15 +135,15 @@ final class StartupHints {
 		}
 	}
 
-	private boolean hasLockEventListener() {
-		ConfigurableListableBeanFactory beanFactory = this.context.getBeanFactory();
-		if (this.beans.names().anyMatch((name) -> isLockEventListener(beanFactory, name))) {
+	private static boolean hasLockEventListener(ConfigurableApplicationContext context) {
+		ConfigurableListableBeanFactory beanFactory = context.getBeanFactory();
+		if (new ApplicationBeans(beanFactory).names().anyMatch((name) -> isLockEventListener(beanFactory, name))) {
 			return true;
 		}
-		return this.context instanceof AbstractApplicationContext listeners && listeners.getApplicationListeners()
+		return context instanceof AbstractApplicationContext listeners && listeners.getApplicationListeners()
 			.stream()
 			.anyMatch((listener) -> listener instanceof ApplicationListenerMethodAdapter method
-					&& method.supportsEventType(ResolvableType.forClass(LockAcquiredEvent.class))
+					&& EVENT_TYPES.stream().map(ResolvableType::forClass).anyMatch(method::supportsEventType)
 					&& !method.supportsEventType(ResolvableType.forClass(ApplicationEvent.class)));
 	}
 

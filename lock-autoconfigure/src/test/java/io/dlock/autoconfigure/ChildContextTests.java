@@ -4,18 +4,27 @@ import io.dlock.Lease;
 import io.dlock.LeaseDescription;
 import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockAutoConfigurationTests.Job;
+import io.dlock.event.LockEvent;
+import io.dlock.event.LockLostEvent;
 import io.dlock.internal.schedule.JobSchedulingConfigurer;
 import io.dlock.internal.store.LockStore;
 import io.dlock.testing.TestApplication;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
+import org.springframework.context.event.EventListener;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -23,6 +32,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests for {@link DlockAutoConfiguration} in a context hierarchy, using the in-memory
  * store.
  */
+@ExtendWith(OutputCaptureExtension.class)
 class ChildContextTests {
 
 	@Test
@@ -71,7 +81,7 @@ class ChildContextTests {
 	 * The child's listeners would miss the events, and the elections would outlive it.
 	 */
 	@Test
-	void childDoesNotJoinElections() {
+	void childDoesNotJoinElectionsAndWarns(CapturedOutput output) {
 		try (ConfigurableApplicationContext parent = run(Application.class, null);
 				ConfigurableApplicationContext child = run(Application.class, parent,
 						"dlock.leader-election.keys=child")) {
@@ -79,6 +89,24 @@ class ChildContextTests {
 			awaitLeadership(registry);
 			assertThat(registry.leases()).extracting(LeaseDescription::key).containsExactly("leader");
 		}
+		assertThat(output).containsOnlyOnce("ignores dlock.leader-election.keys [child]");
+	}
+
+	@ParameterizedTest
+	@ValueSource(classes = { LossListener.class, ListenerBean.class })
+	void listenerInChildIsReported(Class<?> listener, CapturedOutput output) {
+		try (ConfigurableApplicationContext parent = run(Application.class, null)) {
+			run(listener, parent).close();
+		}
+		assertThat(output).containsOnlyOnce("will not receive lock events");
+	}
+
+	@Test
+	void listenerAndElectionOfParentAreNotReported(CapturedOutput output) {
+		try (ConfigurableApplicationContext parent = run(LossListener.class, null)) {
+			run(Application.class, parent).close();
+		}
+		assertThat(output).doesNotContain("Child context");
 	}
 
 	private static void awaitLeadership(LockRegistry registry) {
@@ -97,6 +125,24 @@ class ChildContextTests {
 	@ImportAutoConfiguration(DlockAutoConfiguration.class)
 	@Import(Job.class)
 	static class Application {
+
+	}
+
+	@Import(Application.class)
+	static class LossListener {
+
+		@EventListener
+		void onLost(LockLostEvent event) {
+		}
+
+	}
+
+	/** A child need not have dlock's auto-configuration to use its parent's registry. */
+	static class ListenerBean implements ApplicationListener<LockEvent> {
+
+		@Override
+		public void onApplicationEvent(LockEvent event) {
+		}
 
 	}
 
