@@ -13,6 +13,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
@@ -132,12 +133,13 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	@ParameterizedTest
 	@ValueSource(classes = { BlockingMarker.class, Database.class })
 	@Tag("slow")
-	void executionInterruptedByShutdownIsRetriedByAnotherInstance(Class<?> end) {
+	void executionInterruptedByShutdownIsRetriedByAnotherInstance(Class<?> end, CapturedOutput output) {
 		recordSuccess("yearly", YEARLY);
 		TestApplication first = start(YearlyJob.class, end);
 		await().until(() -> first.bean(YearlyJob.class).times().size() == 1);
 		TestApplication second = start(YearlyJob.class);
 		first.close();
+		assertThat(output).doesNotContain("will not be retried");
 		await("a retry before minHold has elapsed")
 			.until(() -> second.bean(YearlyJob.class).times().equals(List.of(lastNewYear())));
 	}
@@ -161,13 +163,30 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	void interruptedExecutionThatReturnsNormallyIsNotSuccessful() {
+	void interruptedExecutionThatReturnsNormallyIsNotSuccessful(CapturedOutput output) {
 		TestApplication stopped = start(InterruptibleJob.class);
 		await().until(() -> server.hasLock("interruptible"));
 		await().until(() -> status(stopped).executions().size() == 1);
 		stopped.close();
 		assertThat(status(start(InterruptibleJob.class)).executions()).extracting(JobExecution::state)
 			.containsExactly(JobExecution.State.INTERRUPTED);
+		assertThat(output).containsOnlyOnce("will not be retried")
+			.containsPattern("WARN .* Job 'interruptible' was interrupted.*maxRetries");
+	}
+
+	@Test
+	@Tag("slow")
+	void executionThatOutlastsShutdownIsLoggedAsNotRetried(CapturedOutput output) {
+		TestApplication stopped = start(UninterruptibleJob.class);
+		UninterruptibleJob job = stopped.bean(UninterruptibleJob.class);
+		await().until(() -> job.end().hasQueuedThreads());
+		try {
+			stopped.close();
+			assertThat(output).containsOnlyOnce("will not be retried");
+		}
+		finally {
+			job.end().release();
+		}
 	}
 
 	@Test
@@ -727,6 +746,22 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 			catch (InterruptedException ex) {
 				Thread.currentThread().interrupt();
 			}
+		}
+
+	}
+
+	static class UninterruptibleJob {
+
+		private final Semaphore end = new Semaphore(0);
+
+		@SingletonJob(name = "uninterruptible")
+		@Scheduled(fixedRate = 1, timeUnit = TimeUnit.DAYS)
+		void job() {
+			this.end.acquireUninterruptibly();
+		}
+
+		Semaphore end() {
+			return this.end;
 		}
 
 	}
