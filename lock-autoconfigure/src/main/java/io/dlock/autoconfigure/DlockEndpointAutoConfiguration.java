@@ -40,10 +40,9 @@ public final class DlockEndpointAutoConfiguration {
 
 	@Bean
 	@ConditionalOnMissingBean
-	DlockEndpoint dlockEndpoint(ObjectProvider<LockRegistry> registry, ObjectProvider<JobOperations> jobs,
-			ObjectProvider<WorkerSupervisor> workers) {
-		return new DlockEndpoint(() -> (DefaultLockRegistry) RegistryLifecycle.unwrap(registry.getObject()),
-				() -> jobs.stream().toList(), () -> workers.stream().toList());
+	DlockEndpoint dlockEndpoint(ObjectProvider<LockRegistry> registry, JobOperations jobs, WorkerSupervisor workers) {
+		return new DlockEndpoint(() -> (DefaultLockRegistry) RegistryLifecycle.unwrap(registry.getObject()), jobs,
+				workers);
 	}
 
 	@Bean

@@ -40,7 +40,7 @@ public final class DlockMetricsAutoConfiguration {
 
 	@Bean
 	@ConditionalOnBean(JobPoller.class)
-	JobMetrics dlockJobMetrics(ObjectProvider<JobPoller> jobs, ObjectProvider<WorkerSupervisor> workers) {
+	JobMetrics dlockJobMetrics(JobPoller jobs, WorkerSupervisor workers) {
 		return new JobMetrics(jobs, workers);
 	}
 

@@ -46,18 +46,17 @@ public class DlockEndpoint {
 
 	private final Supplier<DefaultLockRegistry> registry;
 
-	private final Supplier<List<JobOperations>> jobs;
+	private final JobOperations jobs;
 
-	private final Supplier<List<WorkerSupervisor>> workers;
+	private final WorkerSupervisor workers;
 
 	/**
-	 * Creates an endpoint that resolves its collaborators on each invocation.
+	 * Creates an endpoint.
 	 * @param registry supplies the lock registry
-	 * @param jobs supplies the jobs of each application context
-	 * @param workers supplies the workers of each application context
+	 * @param jobs the jobs of the application context
+	 * @param workers the workers of the application context
 	 */
-	public DlockEndpoint(Supplier<DefaultLockRegistry> registry, Supplier<List<JobOperations>> jobs,
-			Supplier<List<WorkerSupervisor>> workers) {
+	public DlockEndpoint(Supplier<DefaultLockRegistry> registry, JobOperations jobs, WorkerSupervisor workers) {
 		this.registry = registry;
 		this.jobs = jobs;
 		this.workers = workers;
@@ -127,15 +126,8 @@ public class DlockEndpoint {
 	 * @return the jobs
 	 */
 	public JobsDescriptor jobs() {
-		List<JobOperations> contexts = this.jobs.get();
-		List<JobDescriptor> jobs = contexts.stream()
-			.flatMap((context) -> context.describe().stream())
-			.map(JobDescriptor::of)
-			.toList();
-		List<String> unprotectedTasks = contexts.stream()
-			.flatMap((context) -> context.unprotectedTasks().stream())
-			.toList();
-		return new JobsDescriptor(jobs, unprotectedTasks);
+		return new JobsDescriptor(this.jobs.describe().stream().map(JobDescriptor::of).toList(),
+				this.jobs.unprotectedTasks());
 	}
 
 	/**
@@ -144,7 +136,7 @@ public class DlockEndpoint {
 	 * @return the job
 	 */
 	public JobDescriptor job(String name) {
-		return JobDescriptor.of(findJob(name).status());
+		return JobDescriptor.of(findJob(name));
 	}
 
 	/**
@@ -154,8 +146,8 @@ public class DlockEndpoint {
 	 * @return the started execution
 	 */
 	public JobRunDescriptor runJob(String name, String user) {
-		JobOperations context = findJobWithKey(name).context();
-		String instanceId = unwrap(() -> context.start(name, user)).orElseThrow(() -> notScheduled(name));
+		requireJobWithKey(name);
+		String instanceId = unwrap(() -> this.jobs.start(name, user)).orElseThrow(() -> notScheduled(name));
 		logger.warn("Job '{}' was started on {} by {}", name, instanceId, user);
 		return new JobRunDescriptor(name, instanceId);
 	}
@@ -168,9 +160,8 @@ public class DlockEndpoint {
 	 * @return the cancellation
 	 */
 	public JobCancellationDescriptor cancelJob(String name, String user) {
-		ResolvedJob job = findJobWithKey(name);
-		boolean cancelled = mayBeCancellable(JobDescriptor.of(job.status()))
-				&& unwrap(() -> job.context().cancel(name, user));
+		JobStatus job = requireJobWithKey(name);
+		boolean cancelled = mayBeCancellable(JobDescriptor.of(job)) && unwrap(() -> this.jobs.cancel(name, user));
 		Assert.state(cancelled, () -> "Job '%s' has no running execution or pending retry".formatted(name));
 		logger.warn("Job '{}' was cancelled by {}", name, user);
 		return new JobCancellationDescriptor(name, true);
@@ -208,8 +199,8 @@ public class DlockEndpoint {
 	}
 
 	private JobPauseDescriptor setPaused(String name, boolean paused, String user) {
-		JobOperations context = findJobWithKey(name).context();
-		boolean scheduled = unwrap(() -> context.setPaused(name, paused, user));
+		requireJobWithKey(name);
+		boolean scheduled = unwrap(() -> this.jobs.setPaused(name, paused, user));
 		if (!scheduled) {
 			throw notScheduled(name);
 		}
@@ -217,21 +208,19 @@ public class DlockEndpoint {
 		return new JobPauseDescriptor(name, paused);
 	}
 
-	private ResolvedJob findJobWithKey(String name) {
-		ResolvedJob job = findJob(name);
-		Assert.state(job.status().key() != null, () -> "Job '%s' has no fixed lock key".formatted(name));
+	private JobStatus requireJobWithKey(String name) {
+		JobStatus job = findJob(name);
+		Assert.state(job.key() != null, () -> "Job '%s' has no fixed lock key".formatted(name));
 		return job;
 	}
 
-	private ResolvedJob findJob(String name) {
-		for (JobOperations context : this.jobs.get()) {
-			for (JobStatus status : context.describe()) {
-				if (status.name().equals(name)) {
-					return new ResolvedJob(context, status);
-				}
-			}
-		}
-		throw new ResourceNotFoundException("Job '%s' does not exist on this instance".formatted(name));
+	private JobStatus findJob(String name) {
+		return this.jobs.describe()
+			.stream()
+			.filter((job) -> job.name().equals(name))
+			.findFirst()
+			.orElseThrow(
+					() -> new ResourceNotFoundException("Job '%s' does not exist on this instance".formatted(name)));
 	}
 
 	private IllegalStateException notScheduled(String name) {
@@ -243,9 +232,7 @@ public class DlockEndpoint {
 	 * @return the workers
 	 */
 	public WorkersDescriptor workers() {
-		DefaultLockRegistry registry = this.registry.get();
-		return WorkersDescriptor
-			.of(this.workers.get().stream().flatMap((context) -> context.describe(registry).stream()).toList());
+		return WorkersDescriptor.of(this.workers.describe(this.registry.get()));
 	}
 
 	/**
@@ -261,9 +248,6 @@ public class DlockEndpoint {
 			}
 			throw ex;
 		}
-	}
-
-	private record ResolvedJob(JobOperations context, JobStatus status) {
 	}
 
 }

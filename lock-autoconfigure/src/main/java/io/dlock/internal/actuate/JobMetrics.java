@@ -14,56 +14,48 @@ public final class JobMetrics implements MeterBinder {
 
 	private static final String NAME_TAG = "name";
 
-	private final Iterable<JobPoller> jobs;
+	private final JobPoller jobs;
 
-	private final Iterable<WorkerSupervisor> workers;
+	private final WorkerSupervisor workers;
 
 	/**
 	 * Creates a binder.
-	 * @param jobs the jobs of each application context
-	 * @param workers the workers of each application context
+	 * @param jobs the jobs of the application context
+	 * @param workers the workers of the application context
 	 */
-	public JobMetrics(Iterable<JobPoller> jobs, Iterable<WorkerSupervisor> workers) {
+	public JobMetrics(JobPoller jobs, WorkerSupervisor workers) {
 		this.jobs = jobs;
 		this.workers = workers;
 	}
 
 	@Override
 	public void bindTo(MeterRegistry registry) {
-		for (JobPoller jobs : this.jobs) {
-			for (String name : jobs.jobNames()) {
-				bindJob(jobs, name, registry);
-			}
-		}
-		for (WorkerSupervisor workers : this.workers) {
-			for (String name : workers.activeByName().keySet()) {
-				bindWorker(workers, name, registry);
-			}
-		}
+		this.jobs.jobNames().forEach((name) -> bindJob(name, registry));
+		this.workers.activeByName().keySet().forEach((name) -> bindWorker(name, registry));
 	}
 
 	/**
 	 * The gauges reflect the shared history and have the same value on every instance.
 	 * Skipped executions are only counted by the instance that was running the job.
 	 */
-	private void bindJob(JobPoller jobs, String name, MeterRegistry registry) {
-		Gauge.builder("dlock.job.last.success", jobs, (source) -> source.lastSuccess(name))
+	private void bindJob(String name, MeterRegistry registry) {
+		Gauge.builder("dlock.job.last.success", this.jobs, (source) -> source.lastSuccess(name))
 			.description("Time of the job's last successful execution on any instance, since the Unix epoch")
 			.baseUnit("seconds")
 			.tag(NAME_TAG, name)
 			.register(registry);
-		Gauge.builder("dlock.job.failing", jobs, (source) -> source.hasProblem(name) ? 1 : 0)
+		Gauge.builder("dlock.job.failing", this.jobs, (source) -> source.hasProblem(name) ? 1 : 0)
 			.description("Whether the job is overdue or has failed since its last successful execution")
 			.tag(NAME_TAG, name)
 			.register(registry);
-		FunctionCounter.builder("dlock.job.skipped", jobs, (source) -> source.skippedCount(name))
+		FunctionCounter.builder("dlock.job.skipped", this.jobs, (source) -> source.skippedCount(name))
 			.description("Number of scheduled executions that were skipped because the job was still running")
 			.tag(NAME_TAG, name)
 			.register(registry);
 	}
 
-	private void bindWorker(WorkerSupervisor workers, String name, MeterRegistry registry) {
-		Gauge.builder("dlock.worker.running", () -> workers.activeByName().getOrDefault(name, false) ? 1 : 0)
+	private void bindWorker(String name, MeterRegistry registry) {
+		Gauge.builder("dlock.worker.running", () -> this.workers.activeByName().getOrDefault(name, false) ? 1 : 0)
 			.description("Whether the worker is running on this instance")
 			.tag(NAME_TAG, name)
 			.register(registry);

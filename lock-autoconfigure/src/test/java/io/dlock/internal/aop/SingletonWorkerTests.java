@@ -170,7 +170,7 @@ class SingletonWorkerTests {
 	void endpointDescribesInstanceThatRunsWorker() {
 		run(Imports.class);
 		this.work.awaitCall(1);
-		DlockEndpoint endpoint = new DlockEndpoint(() -> this.locks, List::of, () -> List.of(this.workers));
+		DlockEndpoint endpoint = new DlockEndpoint(() -> this.locks, mock(), this.workers);
 		assertThat(endpoint.workers().workers()).singleElement()
 			.satisfies((worker) -> assertThat(worker.instanceId()).isEqualTo(this.locks.instanceId()));
 		this.application.getBean(InMemoryLocks.class).setAvailable(false);
