@@ -32,9 +32,9 @@ import org.springframework.core.annotation.AliasFor;
  * <p>
  * The method must have no parameters and return {@code void}. It cannot be
  * {@code @Transactional}, {@code @Scheduled} or {@code @Async}, but it may call
- * transactional methods. Startup fails if its bean has a scope other than singleton or
- * prototype, such as Spring Cloud's refresh scope. If its bean is lazy or a prototype,
- * the return type of the {@code @Bean} method must declare the annotated method.
+ * transactional methods. Startup fails if its bean has a scope other than singleton, such
+ * as prototype or Spring Cloud's refresh scope. If its bean is lazy, the return type of
+ * the {@code @Bean} method must declare the annotated method.
  *
  * @since 0.1.0
  * @see io.dlock.context.CurrentLock

@@ -142,7 +142,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 	}
 
 	/**
-	 * Rejects scopes that end. A worker never returns, so it would outlive its bean, and
+	 * Requires a singleton. A worker never returns, so it would outlive its bean, and
 	 * Spring Cloud's refresh scope, which waits for running calls, would block forever.
 	 */
 	private void validateScope(String beanName, LockAttribute attribute) {
@@ -150,9 +150,9 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 		String targetName = ScopedProxyUtils.getTargetBeanName(beanName);
 		String definitionName = beanFactory.containsBeanDefinition(targetName) ? targetName : beanName;
 		BeanDefinition definition = beanFactory.getMergedBeanDefinition(definitionName);
-		if (!definition.isSingleton() && !definition.isPrototype()) {
+		if (!definition.isSingleton()) {
 			throw new InvalidLockAnnotationException(attribute.method(),
-					("Bean '%s' has scope '%s', which cannot end while the worker is running. Move the worker to a"
+					("Bean '%s' has scope '%s', but a worker runs for the life of the application. Move the worker to a"
 							+ " singleton bean that calls the scoped bean for each unit of work")
 						.formatted(beanName, definition.getScope()));
 		}

@@ -325,25 +325,12 @@ class SingletonWorkerTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(classes = { LazyImports.class, PrototypeImports.class, ScopedImports.class, ProxiedImports.class,
-			ByInterface.class })
+	@ValueSource(classes = { LazyImports.class, ScopedImports.class, ProxiedImports.class, ByInterface.class })
 	@Tag("slow")
 	void workerRunsOnLazyScopedAndProxiedBeans(Class<?> source, CapturedOutput output) {
 		run(source);
 		this.work.awaitCall(1);
 		assertThat(output).doesNotContain("will not run");
-	}
-
-	/** Spring never destroys prototypes, so further instances would leak. */
-	@Test
-	@Tag("slow")
-	void prototypeBeanIsCreatedOnce() {
-		this.work.task = () -> null;
-		run(PrototypeImports.class);
-		this.work.awaitCall(1);
-		Object first = this.work.last;
-		this.work.awaitCall(3);
-		assertThat(this.work.last).isSameAs(first);
 	}
 
 	@Test
@@ -423,7 +410,7 @@ class SingletonWorkerTests {
 
 	@ParameterizedTest
 	@ValueSource(classes = { TransactionalClass.class, AsyncWorker.class, PrivateWorker.class, SameKey.class,
-			HiddenWorker.class, RefreshableImports.class, RefreshableByInterface.class })
+			HiddenWorker.class, PrototypeImports.class, RefreshableImports.class, RefreshableByInterface.class })
 	void startupWhenWorkerIsInvalidFails(Class<?> type) {
 		assertThatException().isThrownBy(() -> run(type))
 			.withStackTraceContaining(type.getAnnotation(ExpectedFailure.class).value());
@@ -584,6 +571,7 @@ class SingletonWorkerTests {
 
 	}
 
+	@ExpectedFailure("has scope 'prototype'")
 	@Configuration(proxyBeanMethods = false)
 	static class PrototypeImports {
 
