@@ -175,7 +175,8 @@ public interface DistributedLock extends Lock {
 	/**
 	 * Returns whether the current thread owns this lock and has not lost it. A lease from
 	 * an {@code acquire} method counts only within {@link Lease#call}, and a lock that is
-	 * merely held until the commit does not count. This method performs no I/O.
+	 * merely held until the commit does not count. The owner of an exclusive lock also
+	 * holds the read lock and a permit of its key. This method performs no I/O.
 	 * <p>
 	 * It is safe to guard {@link #unlock()} with this method, although that hides a loss.
 	 * Once the method has returned {@code false} outside a callback, the thread no longer

@@ -67,6 +67,13 @@ class DistributedLockTests extends TwoInstancesTestSupport {
 	}
 
 	@Test
+	void readerDoesNotHoldWriteLock() {
+		DistributedLock readLock = this.registry.obtainReadWriteLock("a").readLock();
+		assertThat(readLock.call(readLock::isHeldByCurrentThread)).isTrue();
+		assertThat(readLock.call(this.lock::isHeldByCurrentThread)).isFalse();
+	}
+
+	@Test
 	void unlockOfLostLockIsOptionalAfterIsHeldByCurrentThread() {
 		for (String key : List.of("unlocked", "skipped")) {
 			DistributedLock lock = this.registry.obtain(key, LockOptions.defaults().withTtl(Duration.ofSeconds(1)));
