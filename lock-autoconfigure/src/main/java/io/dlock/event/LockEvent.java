@@ -18,6 +18,9 @@ import org.springframework.context.ApplicationEvent;
  * }
  * </pre>
  * <p>
+ * Each permit and read lock has its own events, although concurrent ones share a fencing
+ * token.
+ * <p>
  * A blocking method, such as {@link io.dlock.DistributedLock#lock()}, publishes its
  * events on the calling thread. All other events are published on dlock's event threads,
  * where a listener may block without delaying renewals. Listeners can be invoked
@@ -59,7 +62,7 @@ public abstract class LockEvent extends ApplicationEvent {
 	}
 
 	/**
-	 * Returns whether the lock belongs to application code, a leader election or a job.
+	 * Returns the feature for which the lock is used, such as a job or a semaphore.
 	 * @return the kind of lock
 	 */
 	public LockKind getKind() {

@@ -47,7 +47,8 @@ public final class LockFailedEvent extends LockEvent {
 
 	/**
 	 * Returns the ID of the instance that held the lock, which may be this instance.
-	 * @return the instance ID of the holder, or {@code null} if it is unknown
+	 * @return the instance ID of the holder, {@code shared} if the lock is held through
+	 * permits or read locks, or {@code null} if it is unknown
 	 */
 	public @Nullable String getHolder() {
 		return this.holder;

@@ -35,7 +35,8 @@ public final class LockListeningEvent extends LockEvent {
 	/**
 	 * Returns the ID of the instance that held the lock when the wait began, which may be
 	 * this instance.
-	 * @return the instance ID of the holder
+	 * @return the instance ID of the holder, or {@code shared} if the lock is held
+	 * through permits or read locks
 	 */
 	public String getHolder() {
 		return this.holder;
@@ -43,7 +44,8 @@ public final class LockListeningEvent extends LockEvent {
 
 	/**
 	 * Returns the position in the queue when the wait began. Each other instance that is
-	 * ahead in the queue counts as one, as does each earlier waiter in this instance.
+	 * ahead in the queue counts as one, as does each earlier waiter in this instance and
+	 * each request for a permit or read lock.
 	 * @return the position, where 1 means next in line
 	 */
 	public int getPosition() {

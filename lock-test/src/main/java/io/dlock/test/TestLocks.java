@@ -30,6 +30,10 @@ import org.springframework.context.ApplicationListener;
  * advanced}. A wait with a timeout for a lock that the simulated instance holds times out
  * immediately, without affecting the clock.
  * <p>
+ * The simulated instance always holds a key exclusively, so it takes all permits of a
+ * semaphore, or the write lock of a read-write lock. {@link #expire(String)} and
+ * {@link #takeOver(String)} end all permits and read locks of their key.
+ * <p>
  * The registry is thread-safe. Call the other methods from one thread at a time.
  *
  * @since 0.1.0

@@ -12,6 +12,7 @@ import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
+import io.dlock.LockKind;
 import io.dlock.LockOptions;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.LockStoreUnavailableException;
@@ -21,6 +22,8 @@ import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -55,6 +58,40 @@ class TestLocksTests {
 		assertThat(this.lock.tryAcquire(Duration.ofHours(1))).isEmpty();
 		this.locks.releaseElsewhere("orders");
 		assertThat(this.lock.tryAcquire()).isPresent();
+	}
+
+	@ParameterizedTest
+	@EnumSource(names = { "SEMAPHORE", "SHARED_LOCK" })
+	void holdElsewhereExcludesSharedHolders(LockKind kind) throws Exception {
+		this.locks.holdElsewhere("orders");
+		assertThat(shared(kind).tryAcquire(Duration.ofHours(1))).isEmpty();
+		this.locks.releaseElsewhere("orders");
+		assertThat(shared(kind).tryAcquire()).isPresent();
+		assertThatIllegalStateException().isThrownBy(() -> this.locks.holdElsewhere("orders"));
+	}
+
+	@ParameterizedTest
+	@EnumSource(names = { "SEMAPHORE", "SHARED_LOCK" })
+	void expireAndTakeOverEndAllSharedLeases(LockKind kind) throws Exception {
+		try (Lease first = shared(kind).acquire(); Lease second = shared(kind).acquire()) {
+			this.locks.advance(Duration.ofMinutes(1));
+			assertThat(List.of(first, second)).allMatch(Lease::isValid);
+			this.locks.expire("orders");
+			assertThat(List.of(first, second)).noneMatch(Lease::isValid);
+			assertThat(this.locks.registry().holder("orders")).isEmpty();
+		}
+		try (Lease first = shared(kind).acquire(); Lease second = shared(kind).acquire()) {
+			this.locks.takeOver("orders");
+			assertThat(List.of(first, second)).noneMatch(Lease::isValid);
+		}
+		assertThat(shared(kind).tryAcquire()).isEmpty();
+		this.locks.reset();
+		assertThat(shared(kind).tryAcquire()).isPresent();
+	}
+
+	private DistributedLock shared(LockKind kind) {
+		return (kind == LockKind.SEMAPHORE) ? this.locks.registry().obtainSemaphore("orders", 2)
+				: this.locks.registry().obtainReadWriteLock("orders").readLock();
 	}
 
 	@Test

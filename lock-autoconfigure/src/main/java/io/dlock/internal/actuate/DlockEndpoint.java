@@ -88,7 +88,7 @@ public class DlockEndpoint {
 	 */
 	public LockDescriptor lock(String key) {
 		LockStatus lock = this.registry.get().describe(key);
-		return LockDescriptor.of(requireHolder(key, lock), lock.waiters());
+		return LockDescriptor.of(requireHolder(key, lock), lock);
 	}
 
 	/**

@@ -60,7 +60,7 @@ public final class LockMetrics implements ApplicationListener<LockEvent>, Ordere
 	@Override
 	public void bindTo(MeterRegistry registry) {
 		Gauge.builder("dlock.lock.active", () -> this.lockRegistry.get().leases().size())
-			.description("Number of locks currently held by this instance")
+			.description("Number of locks and permits currently held by this instance")
 			.register(registry);
 		Gauge.builder("dlock.store.available", () -> isStoreAvailable() ? 1 : 0)
 			.description("Whether the lock store is available")

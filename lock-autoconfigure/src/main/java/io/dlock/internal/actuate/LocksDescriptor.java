@@ -23,7 +23,7 @@ public record LocksDescriptor(List<LockDescriptor> locks, boolean truncated) imp
 			// A lock can be released between being found and being described.
 			LockHolder holder = lock.holder();
 			if (holder != null) {
-				locks.add(LockDescriptor.of(holder, lock.waiters()));
+				locks.add(LockDescriptor.of(holder, lock));
 			}
 		}
 		return new LocksDescriptor(locks, !found.complete());

@@ -16,6 +16,8 @@ const SCANS_AFTER_ACTION = 5;
 const INITIAL_LOCK_LIMIT = 50;
 const MAX_LOCK_LIMIT = 500;
 const MAX_EXECUTIONS = 11;
+// The instance ID of a lock that is held through permits or read locks.
+const SHARED = 'shared';
 
 const byId = (id) => document.getElementById(id);
 const meta = (name) => document.querySelector(`meta[name=${name}]`);
@@ -164,6 +166,9 @@ function keyLabel(key) {
 }
 
 function instanceLabel(instanceId) {
+	if (instanceId === SHARED) {
+		return element('span', 'shared');
+	}
 	if (instanceId === state.instance.instanceId) {
 		return element('span', 'this instance', 'local');
 	}
@@ -227,6 +232,8 @@ function renderCell(row, header, content) {
 // Locks
 
 const leaseId = ({ key, fencingToken }) => `${fencingToken} ${key}`;
+const isShared = ({ kind }) => kind === 'SEMAPHORE' || kind === 'SHARED_LOCK';
+const holderIds = ({ instanceId, sharedHolders }) => (sharedHolders ? Object.keys(sharedHolders) : [instanceId]);
 
 /** Merges the last scan of the store with the more recent list of locks that this instance holds. */
 function collectLocks() {
@@ -240,13 +247,23 @@ function collectLocks() {
 	}
 	const heldKeys = new Set(heldLocks.map((lock) => lock.key));
 	for (const lock of locks.values()) {
-		const releasedSinceScan = lock.instanceId === instanceId && !heldKeys.has(lock.key) && lock.receivedAt < receivedAt;
+		const onlyLocal = holderIds(lock).every((id) => id === instanceId);
+		const releasedSinceScan = onlyLocal && !heldKeys.has(lock.key) && lock.receivedAt < receivedAt;
 		if (releasedSinceScan && !truncated) {
 			locks.delete(lock.key);
 		}
 	}
 	for (const lock of heldLocks) {
-		locks.set(lock.key, { ...lock, instanceId, receivedAt, waiters: locks.get(lock.key)?.waiters ?? [] });
+		const known = locks.get(lock.key);
+		const local = { ...lock, instanceId, receivedAt, waiters: known?.waiters ?? [] };
+		if (!isShared(lock)) {
+			locks.set(lock.key, local);
+		}
+		else if (!known?.sharedHolders) {
+			// Local numbers never amend those of a scan, because the sum of two moments could exceed the limit.
+			const sharedHolders = { [instanceId]: heldLocks.filter(({ key }) => key === lock.key).length };
+			locks.set(lock.key, { ...local, acquiredBy: '', sharedHolders, partial: true });
+		}
 	}
 	return [...locks.values()].filter((lock) => matchesSearch(lock.key, describeOwner(lock))).sort(compareLocks);
 }
@@ -290,6 +307,30 @@ function formatExpiry(remaining) {
 	return remaining > 0 ? formatPreciseDuration(remaining) : 'refreshing';
 }
 
+function holderCell(lock) {
+	if (!lock.sharedHolders) {
+		return [instanceLabel(lock.instanceId), element('small', describeOwner(lock))];
+	}
+	const instances = Object.entries(lock.sharedHolders);
+	const total = instances.reduce((sum, [, leases]) => sum + leases, 0);
+	const lines = instances.map(([instanceId, leases]) => {
+		const line = element('small', `${leases} on `);
+		line.append(instanceLabel(instanceId));
+		return line;
+	});
+	return [element('span', `${lock.partial ? 'at least ' : ''}${count(total, 'shared holder')}`), ...lines];
+}
+
+/** An instance is queued once for an exclusive lock, but once per waiter for permits and read locks. */
+function waitersCell(waiters) {
+	if (waiters.length === 0) {
+		return [];
+	}
+	const instances = new Set(waiters).size;
+	const prefix = instances < waiters.length ? `${waiters.length} on ` : '';
+	return [element('span', prefix + count(instances, 'instance')), element('small', `next: ${instanceName(waiters[0])}`)];
+}
+
 function lockRow(lock) {
 	const { key, waiters, acquiredAt } = lock;
 	const revoked = state.revokedLeases.has(leaseId(lock));
@@ -298,7 +339,7 @@ function lockRow(lock) {
 	state.longestExpiry.set(key, longest);
 	const fraction = Math.max(0, remaining / longest);
 
-	const holder = [instanceLabel(lock.instanceId), element('small', describeOwner(lock))];
+	const holder = holderCell(lock);
 	if (revoked) {
 		holder.push(element('small', 'revoked', 'warning'));
 	}
@@ -308,17 +349,13 @@ function lockRow(lock) {
 		heldFor.title = new Date(acquiredAt).toLocaleString();
 	}
 	const expiry = [element('span', formatExpiry(remaining)), expiryBar(remaining, fraction)];
-	const queue = [];
-	if (waiters.length > 0) {
-		queue.push(element('span', count(waiters.length, 'instance')), element('small', `next: ${instanceName(waiters[0])}`));
-	}
 	const actions = [];
 	// A lock without an acquisition time has a value that dlock did not write and cannot revoke.
 	if (writable && acquiredAt && !revoked) {
 		actions.push(actionButton('Force release', key, () => confirmForceRelease(key)));
 	}
 	const className = revoked || fraction < 0.4 ? 'expiring' : '';
-	return { key, className, cells: [[keyLabel(key)], holder, [heldFor], expiry, queue, actions] };
+	return { key, className, cells: [[keyLabel(key)], holder, [heldFor], expiry, waitersCell(waiters), actions] };
 }
 
 function renderLocks() {
@@ -336,8 +373,8 @@ function renderLocks() {
 }
 
 function awaitedLockRow({ key, holder, position, waiterCount }) {
-	const heldLocally = state.instance.heldLocks.some((lock) => lock.key === key);
-	const holderId = heldLocally ? state.instance.instanceId : holder;
+	const local = state.instance.heldLocks.find((lock) => lock.key === key);
+	const holderId = local && !isShared(local) ? state.instance.instanceId : holder;
 	const holderLabel = holderId ? instanceLabel(holderId) : muted('unknown');
 	return { key, cells: [[keyLabel(key)], [holderLabel], [element('span', position)], [element('span', waiterCount)]] };
 }
@@ -790,10 +827,12 @@ function confirmForceRelease(key) {
 		return;
 	}
 	const successor = lock.waiters.length > 0 ? ` ${instanceName(lock.waiters[0])} is next in the queue.` : '';
+	const effect = lock.sharedHolders
+		? 'The leases of all holders are revoked. The lock becomes available when all of them are released or have expired.'
+		: `The lease of ${instanceName(lock.instanceId)} is revoked. The lock becomes available when the holder releases it or the lease expires.`;
 	confirmAction({
 		title: `Force-release ${key}?`,
-		explanation: `The lease of ${instanceName(lock.instanceId)} is revoked. The lock becomes available when the holder `
-			+ `releases it or the lease expires.${successor}`,
+		explanation: effect + successor,
 		confirmLabel: 'Force release',
 		failureMessage: 'The lock was not released.',
 		perform: async () => state.revokedLeases.add(leaseId(await request('DELETE', '/locks', { key }))),

@@ -17,10 +17,12 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
+import io.dlock.DistributedLock;
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
+import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.history.HistoryEntry.EventType;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TestApplications;
@@ -43,6 +45,7 @@ import org.openqa.selenium.chrome.ChromeDriver;
 import org.openqa.selenium.chrome.ChromeOptions;
 import org.openqa.selenium.logging.LogType;
 
+import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
@@ -147,6 +150,34 @@ class DashboardBrowserTests {
 		await(() -> text("#locks .local").contains("this instance"));
 		next.close();
 		awaitRows();
+	}
+
+	@Test
+	void semaphoreHasOneRowWithHoldersOfEachInstance() throws Exception {
+		open();
+		DistributedLock semaphore = this.application.getBean(LockRegistry.class).obtainSemaphore("model", 3);
+		try (ConfigurableApplicationContext other = new SpringApplicationBuilder(DlockAutoConfiguration.class)
+			.web(WebApplicationType.NONE)
+			.run("--dlock.host=localhost", "--dlock.port=" + this.redis.port(), "--dlock.instance-id=web-2");
+				Lease remote = other.getBean(LockRegistry.class).obtainSemaphore("model", 3).acquire();
+				Lease first = semaphore.acquire();
+				Lease second = semaphore.acquire()) {
+			List<CompletableFuture<Lease>> waiters = List.of(semaphore.acquireAsync(), semaphore.acquireAsync());
+			browser.navigate().refresh();
+			await(() -> String.join("", text("#locks tbody tr")).contains("2 on 1 instance"));
+			assertThat(text("#locks tbody tr")).singleElement()
+				.asString()
+				.contains("3 shared holders", "2 on this instance", "1 on web-2");
+			assertThat(browser.findElements(By.cssSelector("#awaited-locks tbody tr"))).hasSize(1);
+			screenshot("semaphore", 1280, 1100);
+			click("button[aria-label='Force release model']");
+			assertThat(text("#confirmation-text").get(0)).contains("all holders");
+			waiters.forEach((waiter) -> waiter.cancel(true));
+			confirm();
+			await(() -> Stream.of(remote, first, second).noneMatch(Lease::isValid));
+		}
+		awaitRows();
+		assertHasNoErrors();
 	}
 
 	/** All locks that an instance retains for a minHold share one grant ID. */

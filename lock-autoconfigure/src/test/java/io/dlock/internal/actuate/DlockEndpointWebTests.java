@@ -9,9 +9,14 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
+import io.dlock.DistributedLock;
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.internal.memory.InMemoryLocks;
@@ -99,6 +104,30 @@ class DlockEndpointWebTests {
 				assertThat(instance).extractingPath("heldLocks[0].fencingToken").isEqualTo(lease.fencingToken());
 				assertThat(instance).extractingPath("heldLocks[0].expiresIn").asString().startsWith("PT");
 			}
+		}
+
+		@Test
+		void semaphoreIsListedOnceWithItsHoldersAndWaiters() throws Exception {
+			DistributedLock semaphore = this.locks.obtainSemaphore("model", 2);
+			List<CompletableFuture<Lease>> waiters = new ArrayList<>();
+			try (Lease first = semaphore.acquire(); Lease second = semaphore.acquire()) {
+				waiters.addAll(List.of(semaphore.acquireAsync(), this.locks.obtain("model").acquireAsync(),
+						semaphore.acquireAsync()));
+				await().untilAsserted(
+						() -> assertThat(get("/locks/model")).extractingPath("waiters").asArray().hasSize(3));
+				assertThat(get("/locks")).extractingPath("locks[?(@.key == 'model')].sharedHolders")
+					.isEqualTo(List.of(Map.of(this.locks.instanceId(), 2)));
+				JsonContent instance = get("");
+				assertThat(instance).extractingPath("heldLocks[*].kind")
+					.asArray()
+					.containsExactly("SEMAPHORE", "SEMAPHORE");
+				assertThat(instance).extractingPath("awaitedLocks")
+					.isEqualTo(List.of(Map.of("key", "model", "kind", "SEMAPHORE", "holder", "shared", "position", 1,
+							"waiterCount", 3)));
+				assertThat(send("DELETE", "/locks/model").statusCode()).isEqualTo(200);
+				await().until(() -> !first.isValid() && !second.isValid());
+			}
+			waiters.forEach((waiter) -> waiter.join().close());
 		}
 
 		@Test

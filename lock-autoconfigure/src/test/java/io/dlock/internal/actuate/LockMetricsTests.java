@@ -3,9 +3,13 @@ package io.dlock.internal.actuate;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 
+import io.dlock.DistributedLock;
 import io.dlock.FailureReason;
+import io.dlock.Lease;
 import io.dlock.LockKind;
+import io.dlock.LockOptions;
 import io.dlock.LockRegistry;
 import io.dlock.LossReason;
 import io.dlock.event.LockAcquiredEvent;
@@ -13,11 +17,15 @@ import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockListeningEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
+import io.dlock.internal.memory.InMemoryLocks;
 import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.mockito.BDDMockito.given;
@@ -53,6 +61,33 @@ class LockMetricsTests {
 		assertThat(held.count()).isOne();
 		assertThat(held.totalTime(TimeUnit.SECONDS)).isEqualTo(2);
 		assertThat(this.meters.get("dlock.lock.wait").tag("kind", "lock").timer().count()).isZero();
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "semaphore", "shared_lock" })
+	void eachSharedLeaseIsRecordedUnderItsKind(String kind) throws Exception {
+		LockOptions defaults = LockOptions.defaults();
+		LockOptions options = kind.equals("semaphore") ? defaults.withPermits(2) : defaults.withShared();
+		MeterRegistry meters = new SimpleMeterRegistry();
+		AtomicReference<LockRegistry> registry = new AtomicReference<>();
+		LockMetrics metrics = new LockMetrics(registry::get);
+		metrics.bindTo(meters);
+		try (InMemoryLocks locks = new InMemoryLocks(metrics::onApplicationEvent)) {
+			registry.set(locks.registry());
+			DistributedLock lock = locks.registry().obtain("a", options);
+			Lease released = lock.acquire();
+			Lease lost = lock.acquire();
+			assertThat(meters.get("dlock.lock.active").gauge().value()).isEqualTo(2);
+			released.close();
+			locks.takeOver("a");
+			lost.close();
+			assertThat(lock.tryAcquire(Duration.ofHours(1))).isEmpty();
+		}
+		assertThat(meters.get("dlock.lock.wait").tag("kind", kind).timer().count()).isEqualTo(2);
+		assertThat(meters.get("dlock.lock.held").tag("kind", kind).timer().count()).isOne();
+		assertThat(meters.get("dlock.lock.lost").tags("kind", kind, "reason", "expired").counter().count()).isOne();
+		assertThat(meters.get("dlock.lock.contended").tag("kind", kind).counter().count()).isOne();
+		assertThat(meters.get("dlock.lock.failed").tags("kind", kind, "reason", "timed_out").counter().count()).isOne();
 	}
 
 	@Test
