@@ -21,6 +21,9 @@ dlock:
   fence:
     table: dlock_fence        # rejects the transactions of a holder whose lease has expired
 
+carrier:
+  max-calls: 2                # concurrent requests for /parcels/{id}, across all instances
+
 management:
   endpoint:
     dlock:

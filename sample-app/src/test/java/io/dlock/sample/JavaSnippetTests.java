@@ -41,6 +41,7 @@ class JavaSnippetTests {
 				Report report;
 				Settings settings;
 				Alerts alerts;
+				Catalog catalog;
 				Jobs jobs;
 				RedissonClient redisson;
 				RedisLockRegistry registry;
@@ -58,6 +59,10 @@ class JavaSnippetTests {
 					void ship(long id);
 					void migrateIfNecessary();
 					List<Order> open();
+				}
+				interface Catalog {
+					void export();
+					void replace();
 				}
 				interface Imports {
 					void importNext() throws InterruptedException;

@@ -2,7 +2,11 @@ package io.dlock.sample;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.FutureTask;
 
+import io.dlock.DistributedLock;
+import io.dlock.Lease;
+import io.dlock.LockRegistry;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.beans.factory.annotation.Autowired;
@@ -27,6 +31,22 @@ class SampleApplicationTests {
 		assertThat(sentInvoices()).doesNotHaveDuplicates();
 		assertThat(queryForInt("SELECT SUM(balance) FROM account"))
 			.isEqualTo(queryForInt("SELECT SUM(amount) FROM invoice WHERE id IN (SELECT invoice FROM outbox)"));
+	}
+
+	@Test
+	void parcelRequestWaitsForPermit(@Autowired ParcelController parcels, @Autowired LockRegistry locks,
+			@Autowired LockEventRecorder events) throws Exception {
+		DistributedLock carrier = locks.obtainSemaphore("carrier", 2);
+		FutureTask<String> request = new FutureTask<>(() -> parcels.track(7));
+		try (Lease first = carrier.acquire(); Lease second = carrier.acquire()) {
+			new Thread(request).start();
+			await().until(() -> events.getEntries()
+				.stream()
+				.anyMatch((entry) -> entry.key().equals(first.key()) && entry.type().equals("listening")));
+			assertThat(request).isNotDone();
+			second.releaseAsync().join();
+			assertThat(request.get()).contains("Parcel 7");
+		}
 	}
 
 	private List<Long> sentInvoices() {

@@ -1,0 +1,25 @@
+package io.dlock.sample;
+
+import java.util.concurrent.TimeUnit;
+
+import io.dlock.annotation.WithLock;
+
+import org.springframework.web.bind.annotation.GetMapping;
+import org.springframework.web.bind.annotation.PathVariable;
+import org.springframework.web.bind.annotation.RestController;
+
+/**
+ * Tracks parcels through a simulated carrier that accepts only a few concurrent calls. A
+ * semaphore enforces that limit across all instances, and further requests wait.
+ */
+@RestController
+class ParcelController {
+
+	@GetMapping("/parcels/{id}")
+	@WithLock(key = "carrier", permits = "${carrier.max-calls}")
+	String track(@PathVariable long id) throws InterruptedException {
+		TimeUnit.SECONDS.sleep(1);
+		return "Parcel " + id + " is on its way";
+	}
+
+}
