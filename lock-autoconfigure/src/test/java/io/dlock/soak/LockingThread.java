@@ -278,7 +278,10 @@ final class LockingThread implements Runnable {
 		this.lastValidAt = HistoryEntry.NEVER;
 		this.invalid = false;
 		int percentile = this.random.nextInt(100);
-		int maxMillis = (percentile < 85) ? 4 : (percentile < 98) ? 40 : (int) (2 * RandomFaults.TTL.toMillis());
+		// Shared leases must last longer to overlap and reach their limit.
+		int briefPercent = (this.member != 0) ? 20 : 85;
+		int maxMillis = (percentile < briefPercent) ? 4
+				: (percentile < 98) ? 40 : (int) (2 * RandomFaults.TTL.toMillis());
 		long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(this.random.nextInt(maxMillis));
 		while (System.nanoTime() - end < 0 && isValid(held.lease())) {
 			Thread.interrupted(); // A late interrupt must not cause a busy loop.

@@ -21,7 +21,9 @@ import java.util.stream.Stream;
 import io.dlock.history.Checker;
 import io.dlock.history.History;
 import io.dlock.history.HistoryEntry;
+import io.dlock.history.Limits;
 import io.dlock.history.RecordedLease;
+import io.dlock.history.Rule;
 import io.dlock.history.Violation;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
@@ -114,14 +116,32 @@ final class RandomFaults {
 		}
 		TestApplications.sleep(TTL.plus(SLACK));
 		this.nodes.forEach((node) -> node.call(LockingThread::measure));
+		List<Violation> violations = stopNodes();
+		report(violations);
+		return violations;
+	}
+
+	/** Runs without faults until the leases of a key violate a rule. */
+	void awaitViolation(Rule rule, String key) throws Exception {
+		for (int i = 0; i < NODES; i++) {
+			startNode();
+		}
+		this.nodes.forEach((node) -> node.call(TestApplication::name));
+		Awaitility.await("a violation of " + rule + " for " + key)
+			.pollInterval(Duration.ofMillis(500))
+			.until(() -> Checker.check(this.applications.history(), Limits.strict(TTL, SLACK))
+				.stream()
+				.anyMatch((violation) -> violation.rule() == rule && violation.description().contains(key)));
+		stopNodes();
+	}
+
+	private List<Violation> stopNodes() throws Exception {
 		List<CompletableFuture<?>> ends = new ArrayList<>();
 		this.nodes.forEach((node) -> ends.add(node.start(LockingThread::stopAll)));
 		for (CompletableFuture<?> each : ends) {
 			TestApplications.await(each);
 		}
-		List<Violation> violations = this.applications.finish();
-		report(violations);
-		return violations;
+		return this.applications.finish();
 	}
 
 	/** Returns the delay before the next fault, from none to a full recovery. */

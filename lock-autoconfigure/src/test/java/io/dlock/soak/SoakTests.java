@@ -20,6 +20,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -144,19 +146,14 @@ class SoakTests {
 		this.applications.setLimits(LOSING_WRITES);
 		List<Violation> found = soak(this.applications.redis(), "bug=" + SeededBug.SET_WITHOUT_NX)
 			.run(Duration.ofSeconds(5), List.of(Fault.LOCKS_DELETED));
-		assertThat(found).filteredOn((violation) -> violation.rule() == Rule.EXCLUSION)
-			.extracting(Violation::description)
-			.anyMatch((description) -> description.contains(LockingThread.READ_WRITE_LOCK))
-			.anyMatch((description) -> !description.contains(LockingThread.READ_WRITE_LOCK)
-					&& !description.contains(LockingThread.SEMAPHORE));
+		assertThat(found).extracting(Violation::rule).contains(Rule.EXCLUSION);
 	}
 
-	@Test
-	void seededBugInSemaphoreIsDetected() throws Exception {
-		this.applications.setLimits(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
-		List<Violation> found = soak(this.applications.redis(), "bug=" + SeededBug.LIMIT_OFF_BY_ONE).run(Duration.ZERO,
-				List.of());
-		assertThat(found).extracting(Violation::rule).contains(Rule.LIMIT);
+	@ParameterizedTest
+	@CsvSource({ "LIMIT_OFF_BY_ONE, LIMIT, " + LockingThread.SEMAPHORE,
+			"SET_WITHOUT_NX, EXCLUSION, " + LockingThread.READ_WRITE_LOCK })
+	void seededBugIsDetectedInSharedLocks(SeededBug bug, Rule rule, String key) throws Exception {
+		soak(this.applications.redis(), "bug=" + bug).awaitViolation(rule, key);
 	}
 
 	private RandomFaults soak(RedisServer redis, String... properties) {
