@@ -1,5 +1,6 @@
 package io.dlock.autoconfigure;
 
+import java.time.Duration;
 import java.util.Objects;
 
 import io.dlock.internal.memory.InMemoryLocks;
@@ -55,7 +56,15 @@ class RedisStoreConfiguration {
 		return new RedisLockStore(factory,
 				new RedisStoreSettings(properties.keyPrefix(), description,
 						() -> addressHint(factory, applications.getIfUnique()), properties.replicas().minAcks(),
-						properties.replicas().ackTimeout()));
+						properties.replicas().ackTimeout(), subscriptionTestInterval(properties.ttl())));
+	}
+
+	/**
+	 * Returns a quarter of the TTL, but between 250 ms and 2.5 seconds. Noticing a broken
+	 * subscription takes up to two intervals.
+	 */
+	private static Duration subscriptionTestInterval(Duration ttl) {
+		return Duration.ofMillis(Math.min(Math.max(ttl.toMillis() / 4, 250), 2500));
 	}
 
 	/**

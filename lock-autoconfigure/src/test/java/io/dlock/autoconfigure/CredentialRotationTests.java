@@ -12,6 +12,8 @@ import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;
+import io.lettuce.core.RedisCredentials;
+import io.lettuce.core.RedisCredentialsProvider;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -19,6 +21,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+import org.springframework.aop.scope.ScopedObject;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.core.env.MapPropertySource;
@@ -26,10 +29,14 @@ import org.springframework.data.redis.connection.RedisClusterConfiguration;
 import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.data.redis.connection.lettuce.RedisCredentialsProviderFactory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.withSettings;
 
 /**
  * Tests that each connection attempt uses the current credentials and the connect
@@ -91,6 +98,35 @@ class CredentialRotationTests {
 		configuration.setPassword("new");
 		rotate(server);
 		assertReconnects(application, server);
+	}
+
+	/** Replaces the target of a scoped proxy, as {@code @RefreshScope} does. */
+	@Test
+	void credentialsProviderOfRefreshedApplicationFactoryIsCurrent() {
+		RedisServer server = withUser(RedisServer.start());
+		AtomicReference<LettuceConnectionFactory> target = new AtomicReference<>(withProvider(server, "old"));
+		LettuceConnectionFactory proxy = mock(LettuceConnectionFactory.class,
+				withSettings().extraInterfaces(ScopedObject.class)
+					.defaultAnswer((call) -> call.getMethod().getName().equals("getTargetObject") ? target.get()
+							: call.getMethod().invoke(target.get(), call.getArguments())));
+		this.applications.registerBean(proxy);
+		TestApplication application = this.applications.run().awaitConnected();
+		target.getAndSet(withProvider(server, "new")).destroy();
+		rotate(server);
+		assertReconnects(application, server);
+	}
+
+	private static LettuceConnectionFactory withProvider(RedisServer server, String password) {
+		RedisCredentialsProviderFactory providers = new RedisCredentialsProviderFactory() {
+
+			@Override
+			public RedisCredentialsProvider createCredentialsProvider(RedisConfiguration redis) {
+				return RedisCredentialsProvider.from(() -> RedisCredentials.just("app", password));
+			}
+
+		};
+		return new LettuceConnectionFactory(new RedisStandaloneConfiguration(server.host(), server.port()),
+				LettuceClientConfiguration.builder().redisCredentialsProviderFactory(providers).build());
 	}
 
 	@Test

@@ -7,17 +7,21 @@ import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Pattern;
 
 /**
  * A TCP proxy that simulates network faults between clients and a server.
  */
 public final class TcpProxy implements AutoCloseable {
+
+	private static final Pattern SUBSCRIBED = Pattern.compile("\nsubscribe\r\n\\$\\d+\r\ndlock:");
 
 	private final ServerSocket serverSocket;
 
@@ -31,6 +35,13 @@ public final class TcpProxy implements AutoCloseable {
 	private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
 
 	private final AtomicInteger acceptedConnections = new AtomicInteger();
+
+	/** The server side of each connection on which dlock has subscribed. */
+	private final Set<Socket> subscriptions = ConcurrentHashMap.newKeySet();
+
+	private final Set<Socket> brokenSubscriptions = ConcurrentHashMap.newKeySet();
+
+	private volatile SubscriptionFault subscriptionFault;
 
 	private volatile boolean rejecting;
 
@@ -120,6 +131,27 @@ public final class TcpProxy implements AutoCloseable {
 		cut();
 	}
 
+	/**
+	 * Breaks dlock's subscriptions without telling the client. New ones break as soon as
+	 * the server has confirmed them.
+	 */
+	public void breakSubscriptions(SubscriptionFault fault) {
+		this.subscriptionFault = fault;
+		this.subscriptions.forEach(this::applySubscriptionFault);
+	}
+
+	/** Lets new subscriptions work. Those that are broken stay broken. */
+	public void repairNewSubscriptions() {
+		this.subscriptionFault = null;
+	}
+
+	private void applySubscriptionFault(Socket server) {
+		SubscriptionFault fault = this.subscriptionFault;
+		if (fault != null && this.brokenSubscriptions.add(server) && fault == SubscriptionFault.FORGOTTEN) {
+			closeQuietly(server);
+		}
+	}
+
 	@Override
 	public void close() {
 		closeQuietly(this.serverSocket);
@@ -167,13 +199,20 @@ public final class TcpProxy implements AutoCloseable {
 			InputStream in = from.getInputStream();
 			OutputStream out = to.getOutputStream();
 			for (int length = in.read(buffer); length >= 0; length = in.read(buffer)) {
-				if (direction.awaitForwarding(from)) {
+				if (direction.awaitForwarding(from) && !this.brokenSubscriptions.contains(from)) {
 					out.write(buffer, 0, length);
+					if (SUBSCRIBED.matcher(new String(buffer, 0, length, StandardCharsets.ISO_8859_1)).find()) {
+						this.subscriptions.add(from);
+						applySubscriptionFault(from);
+					}
 				}
 			}
 		}
 		catch (IOException | InterruptedException ex) {
 			// The connection was cut, or closed by one of its ends.
+		}
+		if (this.brokenSubscriptions.contains(from)) {
+			return;
 		}
 		for (Socket each : new Socket[] { from, to }) {
 			closeQuietly(each);
@@ -194,6 +233,17 @@ public final class TcpProxy implements AutoCloseable {
 		catch (Exception ex) {
 			// Nothing more can be done.
 		}
+	}
+
+	/** The ways in which a subscription can break unnoticed. */
+	public enum SubscriptionFault {
+
+		/** The server sees the connection close. */
+		FORGOTTEN,
+
+		/** The server still counts the subscriber, but its messages are discarded. */
+		MUTED
+
 	}
 
 	/** Controls the traffic in one direction of all connections. */

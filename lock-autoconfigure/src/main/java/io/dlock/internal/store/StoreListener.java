@@ -14,6 +14,12 @@ public interface StoreListener {
 	void changed(GrantId id);
 
 	/**
+	 * Signals that notifications have stopped arriving, so all grants may have changed.
+	 */
+	default void notificationsMissed() {
+	}
+
+	/**
 	 * Signals that the store has connected or reconnected. It may have lost data, so
 	 * holders must renew now. The store gives their renewals priority over new requests.
 	 */

@@ -58,7 +58,7 @@ final class ClusterConnections extends ConnectionSet {
 	/** Opens the connections, blocking until they are established. */
 	ClusterConnections(StoreTimer timer, RedisClusterClient client, RedisStoreSettings settings,
 			Duration commandTimeout, Consumer<String> onMessage) {
-		super(timer, commandTimeout, connectPubSub(client), onMessage);
+		super(timer, commandTimeout, () -> connectPubSub(client), onMessage);
 		this.client = client;
 		this.settings = settings;
 		long now = System.nanoTime();
@@ -88,14 +88,18 @@ final class ClusterConnections extends ConnectionSet {
 	}
 
 	@Override
-	boolean subscribe(String channel, String lockKey) {
+	void subscribe(String channel, String lockKey) {
 		try {
 			super.subscribe(channel, lockKey);
 		}
 		catch (CompletionException ex) {
 			// The master of this one key may be down while the others are usable.
 		}
-		return true;
+	}
+
+	@Override
+	void connectionClosed() {
+		// Lettuce reconnects to any node, and subscribes again.
 	}
 
 	/** Returns the address of the master that currently owns the given Redis key. */

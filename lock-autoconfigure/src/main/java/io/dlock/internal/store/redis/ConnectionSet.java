@@ -11,6 +11,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.LockStore.LockStatus;
@@ -20,9 +21,7 @@ import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisConnectionStateListener;
 import io.lettuce.core.api.StatefulConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
-import io.lettuce.core.pubsub.RedisPubSubAdapter;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The connections of a store: a Pub/Sub connection for notifications, and one or more
@@ -45,15 +44,13 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	private final Duration commandTimeout;
 
-	private final StatefulRedisPubSubConnection<String, String> pubSub;
+	private final Subscription subscription;
 
 	/** Confined to the connector thread. */
 	private final List<StatefulConnection<String, String>> connections = new ArrayList<>();
 
 	/** Completes with the reason when the connections must no longer be used. */
 	private final CompletableFuture<Throwable> loss = new CompletableFuture<>();
-
-	private final CompletableFuture<String> firstMessage = new CompletableFuture<>();
 
 	/** The {@link System#nanoTime()} of the latest response on each connection. */
 	private final Map<Object, Long> lastResponses = new ConcurrentHashMap<>();
@@ -64,64 +61,26 @@ abstract class ConnectionSet implements AutoCloseable {
 	/** The outstanding results of {@link #failOnClose}. */
 	private final Set<CompletableFuture<?>> pendingResults = ConcurrentHashMap.newKeySet();
 
-	private volatile @Nullable String notificationError;
-
 	private volatile long acquireNotBeforeNanos = System.nanoTime();
 
 	private volatile GracePeriod gracePeriod = GracePeriod.NONE;
 
-	ConnectionSet(StoreTimer timer, Duration commandTimeout, StatefulRedisPubSubConnection<String, String> pubSub,
-			Consumer<String> onMessage) {
+	ConnectionSet(StoreTimer timer, Duration commandTimeout,
+			Supplier<StatefulRedisPubSubConnection<String, String>> pubSub, Consumer<String> onMessage) {
 		this.timer = timer;
 		this.commandTimeout = commandTimeout;
-		this.pubSub = register(pubSub);
-		pubSub.addListener(new RedisPubSubAdapter<>() {
-
-			@Override
-			public void message(String channel, String message) {
-				ConnectionSet.this.firstMessage.complete(message);
-				onMessage.accept(message);
-			}
-
-		});
+		this.subscription = new Subscription(this, pubSub, onMessage);
 	}
 
 	// Notifications
 
-	/**
-	 * Subscribes to a channel and publishes a test message to it from a script. This also
-	 * proves that Redis has finished loading its data, because it runs no script before.
-	 * @param lockKey the Redis key of any lock
-	 * @return {@code false} if Redis accepted both commands but the message did not
-	 * arrive
-	 */
-	boolean subscribe(String channel, String lockKey) {
-		try {
-			withTimeout(this.pubSub.async().subscribe(channel).toCompletableFuture()).join();
-		}
-		catch (CompletionException ex) {
-			if (!RedisErrors.isRejection(ex)) {
-				throw new CompletionException(new RedisConnectionException("SUBSCRIBE failed", ex.getCause()));
-			}
-			this.notificationError = RedisErrors.translate(ex).getMessage();
-		}
-		String publishError = (String) run(LockScript.PUBLISH, new String[] { lockKey }, channel).join().get(0);
-		if (!publishError.isEmpty()) {
-			this.notificationError = RedisErrors.rejection(publishError).getMessage();
-		}
-		if (this.notificationError != null) {
-			return true;
-		}
-		return withTimeout(this.firstMessage).handle((message, timeout) -> timeout == null).join();
+	/** Starts the {@link Subscription}, and fails if the server is not usable. */
+	void subscribe(String channel, String lockKey) {
+		this.subscription.start(channel, lockKey);
 	}
 
-	/** Returns why this instance receives no notifications, or null if it does. */
-	final @Nullable String notificationError() {
-		return this.notificationError;
-	}
-
-	final void disableNotifications(String reason) {
-		this.notificationError = reason;
+	final Subscription subscription() {
+		return this.subscription;
 	}
 
 	// Commands
@@ -253,6 +212,9 @@ abstract class ConnectionSet implements AutoCloseable {
 		return connection;
 	}
 
+	/** Called when a connection has been closed. Lettuce is about to reopen it. */
+	abstract void connectionClosed();
+
 	/** Adds a listener to each connection that has been registered. */
 	final void addListener(RedisConnectionStateListener listener) {
 		this.connections.forEach((connection) -> connection.addListener(listener));
@@ -303,8 +265,9 @@ abstract class ConnectionSet implements AutoCloseable {
 		this.delayedAcquisitions.values()
 			.forEach((signal) -> signal
 				.completeExceptionally(new CommandNotSentException("the connections were closed", null, false)));
-		CompletableFuture<?>[] closing = this.connections.stream()
-			.map(StatefulConnection::closeAsync)
+		CompletableFuture<?>[] closing = Stream
+			.concat(Stream.of(this.subscription.closeAsync()),
+					this.connections.stream().map(StatefulConnection::closeAsync))
 			.toArray(CompletableFuture[]::new);
 		this.timer.withTimeout(CompletableFuture.allOf(closing), CLOSE_TIMEOUT).exceptionally((ignored) -> null).join();
 		this.pendingResults.forEach((result) -> result.completeExceptionally(awaitLoss()));

@@ -17,8 +17,6 @@ import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
@@ -28,8 +26,6 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * notifies the {@link StoreListener}, so connects and disconnects are reported in order.
  */
 final class RedisConnector {
-
-	private static final Logger logger = LoggerFactory.getLogger(RedisConnector.class);
 
 	/** The maximum time from the start of a failed attempt to the start of the next. */
 	private static final Duration RETRY_INTERVAL = Duration.ofMillis(100);
@@ -52,8 +48,6 @@ final class RedisConnector {
 	/** Connections that are lost sooner than this indicate an unusable server. */
 	private static final Duration MIN_STABLE_LIFETIME = Duration.ofSeconds(2);
 
-	private static final String NOT_DELIVERED = "published messages are not delivered";
-
 	private final LettuceConnectionFactory factory;
 
 	private final RedisStoreSettings settings;
@@ -68,6 +62,8 @@ final class RedisConnector {
 	private final Thread thread = StoreTimer.newThread("dlock-connect", this::keepConnected);
 
 	private final CountDownLatch stopSignal = new CountDownLatch(1);
+
+	private final SubscriptionMonitor subscriptionMonitor;
 
 	/** Present only with Sentinel. */
 	private final @Nullable FailoverCoordinator failover;
@@ -84,8 +80,6 @@ final class RedisConnector {
 
 	private long acquireNotBeforeNanos = System.nanoTime() - ConnectionSet.RENEWAL_HEAD_START_NANOS;
 
-	private boolean pollingWarningLogged;
-
 	private boolean lastConnectionStable;
 
 	RedisConnector(LettuceConnectionFactory factory, RedisStoreSettings settings, String instanceId,
@@ -95,6 +89,7 @@ final class RedisConnector {
 		this.instanceId = instanceId;
 		this.listener = listener;
 		this.addressHint = settings.addressHint().get();
+		this.subscriptionMonitor = new SubscriptionMonitor(settings, instanceId, listener, () -> this.current);
 		this.failover = factory.isRedisSentinelAware()
 				? new FailoverCoordinator(factory, settings, instanceId, listener, this.timer) : null;
 	}
@@ -104,6 +99,7 @@ final class RedisConnector {
 			this.failover.start();
 		}
 		this.thread.start();
+		this.subscriptionMonitor.start();
 	}
 
 	/**
@@ -117,6 +113,7 @@ final class RedisConnector {
 			if (this.failover != null) {
 				this.failover.stop(STOP_TIMEOUT);
 			}
+			this.subscriptionMonitor.stop(STOP_TIMEOUT);
 			this.thread.join(STOP_TIMEOUT.toMillis());
 		}
 		catch (InterruptedException ex) {
@@ -236,7 +233,8 @@ final class RedisConnector {
 	private Throwable serve(@Nullable MasterConfiguration master) {
 		this.lastConnectionStable = false;
 		try (ConnectionSet connections = openWithTimeout(master)) {
-			subscribe(connections);
+			LockKeys keys = this.settings.keys();
+			connections.subscribe(keys.channel(this.instanceId), keys.lock(this.instanceId));
 			if (this.failover != null && master != null) {
 				this.failover.prepare(master, connections, this::reportFailure);
 			}
@@ -247,7 +245,7 @@ final class RedisConnector {
 			if (isStopped()) {
 				return new RedisConnectionException("the store was stopped");
 			}
-			warnIfPolling(connections);
+			this.subscriptionMonitor.warnIfPolling(connections.subscription());
 			this.listener.connected();
 			if (this.failover != null) {
 				this.failover.complete(connections);
@@ -298,24 +296,6 @@ final class RedisConnector {
 	}
 
 	/**
-	 * Subscribes to the notifications for this instance. If the test message is lost, the
-	 * connections may lead to different servers because the address moved while they were
-	 * being opened, so the attempt fails. If it is lost twice in a row, the service does
-	 * not deliver messages at all, and waiters poll instead.
-	 */
-	private void subscribe(ConnectionSet connections) {
-		LockKeys keys = this.settings.keys();
-		boolean messageLost = !connections.subscribe(keys.channel(this.instanceId), keys.lock(this.instanceId));
-		if (messageLost) {
-			boolean lostInPreviousAttempt = String.valueOf(this.failure).contains(NOT_DELIVERED);
-			if (!lostInPreviousAttempt) {
-				throw new RedisConnectionException(NOT_DELIVERED);
-			}
-			connections.disableNotifications(NOT_DELIVERED);
-		}
-	}
-
-	/**
 	 * Delays acquisitions after a reconnect, because the server may have lost its data.
 	 * The delays are spaced out so that a flapping connection cannot starve the waiters.
 	 */
@@ -326,17 +306,6 @@ final class RedisConnector {
 			this.acquireNotBeforeNanos = now + ConnectionSet.RENEWAL_HEAD_START_NANOS;
 		}
 		connections.delayAcquisitionsUntil(this.acquireNotBeforeNanos);
-	}
-
-	private void warnIfPolling(ConnectionSet connections) {
-		String error = connections.notificationError();
-		if (error != null && !this.pollingWarningLogged) {
-			this.pollingWarningLogged = true;
-			logger.warn(
-					"Lock notifications are unavailable on {} ({}), so this instance polls for contended locks. "
-							+ "Grant the Redis user the permissions +subscribe, +publish and &{}",
-					this.settings.description(), error, this.settings.keys().channel("*"));
-		}
 	}
 
 	private Throwable translate(Throwable failure) {

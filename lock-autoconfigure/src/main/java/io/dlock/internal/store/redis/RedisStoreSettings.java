@@ -16,9 +16,11 @@ import java.util.function.Supplier;
  * @param minAcks the number of replicas that must acknowledge a grant before it is used
  * @param ackTimeout how long to wait for the acknowledgements; less than the command
  * timeout
+ * @param subscriptionTestInterval the time between two tests of the subscription, and the
+ * time that a test message may take
  */
 public record RedisStoreSettings(String keyPrefix, String description, Supplier<String> addressHint, int minAcks,
-		Duration ackTimeout) {
+		Duration ackTimeout, Duration subscriptionTestInterval) {
 
 	LockKeys keys() {
 		return new LockKeys(this.keyPrefix);

@@ -36,7 +36,7 @@ final class ServerConnections extends ConnectionSet {
 	 */
 	ServerConnections(StoreTimer timer, RedisClient client, @Nullable RedisURI uri, RedisStoreSettings settings,
 			Duration commandTimeout, Consumer<String> onMessage) {
-		super(timer, commandTimeout, connectPubSub(client, uri), onMessage);
+		super(timer, commandTimeout, () -> connectPubSub(client, uri), onMessage);
 		try {
 			this.connection = connect(client, uri);
 			this.replicationBarrier = (settings.minAcks() > 0)
@@ -50,7 +50,7 @@ final class ServerConnections extends ConnectionSet {
 
 			@Override
 			public void onRedisDisconnected(RedisChannelHandler<?, ?> disconnected) {
-				abandon("a connection was closed");
+				connectionClosed();
 			}
 
 		});
@@ -63,6 +63,11 @@ final class ServerConnections extends ConnectionSet {
 
 	private StatefulRedisConnection<String, String> connect(RedisClient client, @Nullable RedisURI uri) {
 		return register((uri != null) ? client.connect(StringCodec.UTF8, uri) : client.connect(StringCodec.UTF8));
+	}
+
+	@Override
+	void connectionClosed() {
+		abandon("a connection was closed");
 	}
 
 	@Override

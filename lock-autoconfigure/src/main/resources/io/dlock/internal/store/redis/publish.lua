@@ -4,10 +4,10 @@
 -- KEYS[1]  the key of any lock
 -- ARGV[1]  the channel of the instance
 --
--- Returns {the error message or ''}
+-- Returns {the number of subscribers that this server has counted, or the error message}
 
 local reply = redis.pcall('PUBLISH', ARGV[1], 'test')
 if type(reply) == 'table' and reply.err then
   return { reply.err }
 end
-return { '' }
+return { reply }

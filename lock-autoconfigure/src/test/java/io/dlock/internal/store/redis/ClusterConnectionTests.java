@@ -32,7 +32,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 class ClusterConnectionTests {
 
 	private static final RedisStoreSettings SETTINGS = new RedisStoreSettings("dlock:", "Redis", () -> "", 0,
-			Duration.ZERO);
+			Duration.ZERO, Duration.ofHours(1));
 
 	@AutoClose
 	private static final RedisCluster cluster = RedisCluster.start(Duration.ofSeconds(15));

@@ -3,6 +3,7 @@ package io.dlock.internal.store.redis;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.StoreTimer;
@@ -33,7 +34,7 @@ class ConnectionSetTests {
 		StatefulRedisPubSubConnection<String, String> pubSub = mock();
 		given(pubSub.closeAsync()).willReturn(CompletableFuture.completedFuture(null));
 		ConnectionSet connections = mock(ConnectionSet.class,
-				withSettings().useConstructor(this.timer, Duration.ofMinutes(1), pubSub, null)
+				withSettings().useConstructor(this.timer, Duration.ofMinutes(1), (Supplier<?>) () -> pubSub, null)
 					.defaultAnswer(CALLS_REAL_METHODS));
 		connections.delayAcquisitionsUntil(System.nanoTime() + Duration.ofSeconds(5).toNanos());
 		CompletableFuture<List<Object>> acquisition = connections.run(LockScript.ACQUIRE, new String[] { "key" },

@@ -312,15 +312,14 @@ class ConnectionTests extends RedisTestSupport {
 			doReturn(misdirected.connectPubSub()).doCallRealMethod().when(client).connectPubSub(StringCodec.UTF8);
 			LettuceConnectionFactory inconsistent = spy(this.factory);
 			doReturn(client).when(inconsistent).getRequiredNativeClient();
-			StoreClient.start("app:one", store(inconsistent));
-			assertThat(subscribers("app:one")).isOne();
+			StoreClient.start("app:one", monitoredStore(inconsistent));
+			await().until(() -> subscribers("app:one") == 1);
 		}
 	}
 
 	/** A proxy in front of several servers may behave like this. */
 	@Test
-	@Tag("slow")
-	void fallsBackToPollingWhenMessagesAreNeverDelivered() {
+	void fallsBackToPollingWhenMessagesAreNeverDelivered(CapturedOutput output) {
 		try (RedisServer other = RedisServer.start()) {
 			RedisClient misdirected = (RedisClient) closeAfterTest(TestConnectionFactories.to(other))
 				.getRequiredNativeClient();
@@ -328,9 +327,53 @@ class ConnectionTests extends RedisTestSupport {
 			doAnswer((call) -> misdirected.connectPubSub()).when(client).connectPubSub(StringCodec.UTF8);
 			LettuceConnectionFactory sharded = spy(this.factory);
 			doReturn(client).when(sharded).getRequiredNativeClient();
-			StoreClient one = StoreClient.start("app:one", store(sharded));
+			StoreClient one = StoreClient.start("app:one", monitoredStore(sharded));
 			one.acquire(KEY, 1, LONG_TTL);
+			await().until(() -> output.getOut().contains("Check that any proxy or load balancer"));
 			assertThat(one.queue(KEY, 2, LONG_TTL).notified()).isFalse();
+			assertThat(output.getOut()).doesNotContain("+publish");
+		}
+	}
+
+	/** The replica delivers the messages, but the master counts no subscriber. */
+	@Test
+	@Tag("slow")
+	void waiterThatIsSubscribedOnReplicaIsNotSkipped() {
+		this.server.cli("CONFIG", "SET", "repl-diskless-sync-delay", "0");
+		try (RedisServer replica = RedisServer.start("--replicaof", this.server.host(),
+				Integer.toString(this.server.port()))) {
+			await().until(() -> replica.cli("INFO", "replication").contains("master_link_status:up"));
+			RedisClient misdirected = (RedisClient) closeAfterTest(TestConnectionFactories.to(replica))
+				.getRequiredNativeClient();
+			RedisClient client = spy((RedisClient) this.factory.getRequiredNativeClient());
+			doAnswer((call) -> misdirected.connectPubSub()).when(client).connectPubSub(StringCodec.UTF8);
+			LettuceConnectionFactory splitting = spy(this.factory);
+			doReturn(client).when(splitting).getRequiredNativeClient();
+			StoreClient waiter = StoreClient.start("app:waiter", store(splitting));
+			StoreClient one = start("app:one");
+			one.acquire(KEY, 1, LONG_TTL);
+			assertThat(waiter.queue(KEY, 1, LONG_TTL).notified()).isTrue();
+			one.release(KEY, 1);
+			waiter.awaitNotification(KEY, 1);
+			assertThat(this.server.cli("GET", LOCK)).startsWith("app:waiter:1 ");
+		}
+	}
+
+	@Test
+	void crashedWaiterIsSkippedOnceItsSubscriptionHasRecovered() {
+		try (TcpProxy address = TcpProxy.to(this.server)) {
+			StoreClient waiter = StoreClient.start("app:waiter", monitoredStore(to(address, true)));
+			StoreClient one = start("app:one");
+			one.acquire(KEY, 1, LONG_TTL);
+			address.breakSubscriptions(TcpProxy.SubscriptionFault.FORGOTTEN);
+			await().until(() -> !waiter.queue(KEY, 1, LONG_TTL).notified());
+			address.repairNewSubscriptions();
+			await().until(() -> waiter.queue(KEY, 1, LONG_TTL).notified());
+			assertThat(waiter.listener().connections()).containsExactly("connected");
+			address.rejectConnections();
+			await().until(() -> subscribers("app:waiter") == 0);
+			one.release(KEY, 1);
+			assertThat(this.server.cli("EXISTS", LOCK)).isEqualTo("0");
 		}
 	}
 
@@ -414,7 +457,7 @@ class ConnectionTests extends RedisTestSupport {
 		startStore(store);
 		initializing.join();
 		store.stop();
-		assertThat(this.threads.names()).doesNotContain("dlock-connect");
+		assertThat(this.threads.names()).doesNotContain("dlock-connect", "dlock-subscription");
 	}
 
 	@Test

@@ -89,7 +89,8 @@ class PermissionTests extends RedisTestSupport {
 	private StoreClient startDocumented(String id, int minAcks, int database) {
 		return StoreClient.start(id,
 				store(closeAfterTest(TestConnectionFactories.to(this.server, "dlock", "secret", database)),
-						new RedisStoreSettings("dlock:", "Redis", () -> "", minAcks, Duration.ofMillis(50))));
+						new RedisStoreSettings("dlock:", "Redis", () -> "", minAcks, Duration.ofMillis(50),
+								Duration.ofHours(1))));
 	}
 
 	private void useEveryCommand() {
@@ -130,6 +131,18 @@ class PermissionTests extends RedisTestSupport {
 		assertThat(limited.queue(KEY, 1, LONG_TTL).notified()).isTrue();
 		assertThat(output.getOut()).containsOnlyOnce("Lock notifications are unavailable")
 			.contains("Test Redis", "+subscribe, +publish and &dlock:grants:*");
+	}
+
+	@Test
+	void notificationsResumeWithoutReconnectWhenSubscribeIsPermitted() {
+		this.server.cli("ACL", "SETUSER", "limited", "on", ">secret", "~*", "&*", "+@all", "-subscribe");
+		StoreClient limited = StoreClient.start("app:limited",
+				monitoredStore(closeAfterTest(TestConnectionFactories.to(this.server, "limited", "secret", 0))));
+		limited.acquire(KEY, 1, LONG_TTL);
+		assertThat(limited.queue(KEY, 2, LONG_TTL).notified()).isFalse();
+		this.server.cli("ACL", "SETUSER", "limited", "+subscribe");
+		await().until(() -> limited.queue(KEY, 2, LONG_TTL).notified());
+		assertThat(limited.listener().connections()).containsExactly("connected");
 	}
 
 	/** Some services let a script publish only to a channel with the slot of its keys. */

@@ -58,7 +58,8 @@ public class RedisStoreFixture implements StoreFixture, BeforeAllCallback, Befor
 	@Override
 	public LockStore newStore() {
 		assumeTrue(RedisServer.isAvailable(), RedisServer.NOT_AVAILABLE);
-		return new RedisLockStore(this.factory, new RedisStoreSettings("dlock:", "Redis", () -> "", 0, Duration.ZERO));
+		return new RedisLockStore(this.factory,
+				new RedisStoreSettings("dlock:", "Redis", () -> "", 0, Duration.ZERO, Duration.ofHours(1)));
 	}
 
 	@Override

@@ -1,0 +1,125 @@
+package io.dlock.internal.store.redis;
+
+import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+
+import io.dlock.internal.store.StoreListener;
+import io.dlock.internal.store.StoreTimer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tests the current {@link Subscription} periodically, because a proxy or an ACL change
+ * can break it without closing its connection. Handovers would then skip this instance as
+ * if it had crashed, or reach it late. The monitor has a dedicated thread, so that it
+ * never delays a reconnect.
+ */
+final class SubscriptionMonitor {
+
+	private static final Logger logger = LoggerFactory.getLogger(SubscriptionMonitor.class);
+
+	private final RedisStoreSettings settings;
+
+	private final String instanceId;
+
+	private final StoreListener listener;
+
+	private final Supplier<@Nullable ConnectionSet> currentConnections;
+
+	private final Thread thread = StoreTimer.newThread("dlock-subscription", this::run);
+
+	private final CountDownLatch stopSignal = new CountDownLatch(1);
+
+	/** Whether the current problem has been logged. It can outlast a reconnect. */
+	private final AtomicBoolean logged = new AtomicBoolean();
+
+	/**
+	 * Varies the key of the test, and thus the shard that publishes the message. It stays
+	 * the same while tests fail. Confined to the monitor's thread.
+	 */
+	private long keyIndex;
+
+	SubscriptionMonitor(RedisStoreSettings settings, String instanceId, StoreListener listener,
+			Supplier<@Nullable ConnectionSet> currentConnections) {
+		this.settings = settings;
+		this.instanceId = instanceId;
+		this.listener = listener;
+		this.currentConnections = currentConnections;
+	}
+
+	void start() {
+		this.thread.start();
+	}
+
+	/** Stops the monitor. Abandon the connections first, which ends a running test. */
+	void stop(Duration timeout) throws InterruptedException {
+		this.stopSignal.countDown();
+		this.thread.join(timeout.toMillis());
+	}
+
+	private void run() {
+		try {
+			while (!this.stopSignal.await(this.settings.subscriptionTestInterval().toNanos(), TimeUnit.NANOSECONDS)) {
+				ConnectionSet connections = this.currentConnections.get();
+				if (connections != null && !connections.isLost()) {
+					testAndRepair(connections.subscription());
+				}
+			}
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+		}
+	}
+
+	private void testAndRepair(Subscription subscription) {
+		LockKeys keys = this.settings.keys();
+		String channel = keys.channel(this.instanceId);
+		try {
+			boolean wasWorking = subscription.problem() == null;
+			boolean wasVisible = subscription.isVisible();
+			subscription.test(channel, keys.lock(this.instanceId + ":" + this.keyIndex),
+					this.settings.subscriptionTestInterval());
+			boolean working = subscription.problem() == null;
+			if ((wasWorking && !working) || (wasVisible && !subscription.isVisible())) {
+				this.listener.notificationsMissed();
+			}
+			if (working) {
+				this.keyIndex++;
+				logRecovery();
+			}
+			else {
+				warnIfPolling(subscription);
+				subscription.repair(channel);
+			}
+		}
+		catch (RuntimeException | Error ex) {
+			// An outage says nothing about the subscription, and is reported elsewhere.
+			this.keyIndex++;
+			logger.debug("Failed to test or repair the subscription: {}", RedisErrors.translate(ex).getMessage());
+		}
+	}
+
+	/** Logs the problem of a subscription, unless that has been done already. */
+	void warnIfPolling(Subscription subscription) {
+		String problem = subscription.problem();
+		if (problem != null && this.logged.compareAndSet(false, true)) {
+			String advice = subscription.isUndelivered()
+					? "Check that any proxy or load balancer keeps subscriptions open and sends all connections to the same server"
+					: "Grant the Redis user the permissions +subscribe, +publish and &"
+							+ this.settings.keys().channel("*");
+			logger.warn("Lock notifications are unavailable on {} ({}), so this instance polls for contended locks. {}",
+					this.settings.description(), problem, advice);
+		}
+	}
+
+	private void logRecovery() {
+		if (this.logged.compareAndSet(true, false)) {
+			logger.info("Lock notifications are available again on {}", this.settings.description());
+		}
+	}
+
+}
