@@ -54,4 +54,22 @@ class LockOptionsTests {
 			.withMessage("maxHold");
 	}
 
+	@Test
+	void permitsAndSharedAreKeptByOtherOptions() {
+		LockOptions defaults = LockOptions.defaults();
+		Duration time = Duration.ofSeconds(1);
+		assertThat(defaults.withPermits(3).withTtl(time).withMaxHold(time).withUntilCommit(false).permits())
+			.isEqualTo(3);
+		assertThat(defaults.withShared().withTtl(time).withMaxHold(time).withUntilCommit(false).shared()).isTrue();
+		assertThat(defaults).isNotEqualTo(defaults.withPermits(1)).isNotEqualTo(defaults.withShared());
+	}
+
+	@Test
+	void permitsBelowOneOrCombinedWithSharedAreRejected() {
+		LockOptions defaults = LockOptions.defaults();
+		assertThatIllegalArgumentException().isThrownBy(() -> defaults.withPermits(0));
+		assertThatIllegalArgumentException().isThrownBy(() -> defaults.withPermits(2).withShared());
+		assertThatIllegalArgumentException().isThrownBy(() -> defaults.withShared().withPermits(2));
+	}
+
 }

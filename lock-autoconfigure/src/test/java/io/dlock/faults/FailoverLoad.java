@@ -15,6 +15,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 
+import io.dlock.DistributedLock;
+import io.dlock.DistributedReadWriteLock;
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.LockStoreUnavailableException;
@@ -36,7 +38,7 @@ import static org.awaitility.Awaitility.await;
  * Every instance holds one lock permanently, tries a new key every 20 ms and holds the
  * last hundred of them, waits for a contended lock, and runs a very short job every
  * second. In addition, all instances compete for a new long lock five times a second,
- * which is held for longer than the TTL.
+ * which is held for longer than the TTL, and for a semaphore and a read-write lock.
  */
 final class FailoverLoad implements AutoCloseable {
 
@@ -45,6 +47,8 @@ final class FailoverLoad implements AutoCloseable {
 	private static final int RECENT_LOCKS = 100;
 
 	private static final long LONG_KEY_INTERVAL_MILLIS = 200;
+
+	private static final int PERMITS = 3;
 
 	final Queue<String> violations = new ConcurrentLinkedQueue<>();
 
@@ -59,6 +63,11 @@ final class FailoverLoad implements AutoCloseable {
 	final Map<Instant, Boolean> executions = new ConcurrentHashMap<>();
 
 	private final Map<String, Lease> holders = new ConcurrentHashMap<>();
+
+	/**
+	 * The current leases of the semaphore and the read-write lock, with their weights.
+	 */
+	private final Map<Lease, Integer> weights = new ConcurrentHashMap<>();
 
 	private final List<Instance> instances = new ArrayList<>();
 
@@ -157,6 +166,10 @@ final class FailoverLoad implements AutoCloseable {
 			runInLoop(this::tryCurrentKey);
 			runInLoop(this::tryLongKey);
 			runInLoop(this::contend);
+			for (int i = 0; i < PERMITS; i++) {
+				runInLoop(() -> share(this.locks.obtainSemaphore("semaphore", PERMITS), 1, PERMITS));
+				runInLoop(this::readOrWrite);
+			}
 		}
 
 		boolean isWorking() {
@@ -202,6 +215,32 @@ final class FailoverLoad implements AutoCloseable {
 		private void contend() throws InterruptedException {
 			Lease lease = acquired(this.locks.obtain("contended").acquire());
 			TestApplications.sleep(Duration.ofMillis(KEY_INTERVAL_MILLIS));
+			release(lease);
+		}
+
+		private void readOrWrite() throws InterruptedException {
+			DistributedReadWriteLock lock = this.locks.obtainReadWriteLock("read-write");
+			boolean writes = ThreadLocalRandom.current().nextInt(10) == 0;
+			share(writes ? lock.writeLock() : lock.readLock(), writes ? 1000 : 1, 1000);
+		}
+
+		/** Holds a lock, whose valid leases must not weigh more than the capacity. */
+		private void share(DistributedLock lock, int weight, int capacity) throws InterruptedException {
+			Map<Lease, Integer> weights = FailoverLoad.this.weights;
+			Lease lease = lock.acquire();
+			synchronized (weights) {
+				weights.put(lease, weight);
+				int total = weights.entrySet()
+					.stream()
+					.filter((held) -> held.getKey().key().equals(lock.key()) && held.getKey().isValid())
+					.mapToInt(Map.Entry::getValue)
+					.sum();
+				if (total > capacity) {
+					FailoverLoad.this.violations.add("too many holders: " + lock.key());
+				}
+			}
+			TestApplications.sleep(Duration.ofMillis(ThreadLocalRandom.current().nextInt(200)));
+			weights.remove(lease);
 			release(lease);
 		}
 

@@ -45,6 +45,14 @@ class IgnoredAnnotationValidatorTests {
 				.hasMessageContainingAll("two lock annotations", "(orders)", "(stock)"));
 	}
 
+	@ParameterizedTest
+	@ValueSource(classes = { OverridesWithPermits.class, OverridesWithShared.class })
+	void startupWhenOverrideChangesPermitsOrSharedFails(Class<?> type) {
+		this.runner.withUserConfiguration(type)
+			.run((context) -> assertThat(context).getFailure()
+				.hasMessageContaining("a different value for permits or shared"));
+	}
+
 	@Test
 	void startupWhenInterfaceDeclaresAnotherAnnotationTypeFails() {
 		this.runner.withUserConfiguration(JobOverridesLock.class)
@@ -167,6 +175,24 @@ class IgnoredAnnotationValidatorTests {
 
 		@Override
 		@WithLock("stock")
+		public void run() {
+		}
+
+	}
+
+	static class OverridesWithPermits implements Orders {
+
+		@Override
+		@WithLock(key = "orders", permits = "2")
+		public void run() {
+		}
+
+	}
+
+	static class OverridesWithShared implements Orders {
+
+		@Override
+		@WithLock(key = "orders", shared = true)
 		public void run() {
 		}
 

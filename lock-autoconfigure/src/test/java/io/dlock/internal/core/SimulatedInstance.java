@@ -2,11 +2,11 @@ package io.dlock.internal.core;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-import io.dlock.LockKind;
 import io.dlock.LockOptions;
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.history.HistoryEntry;
@@ -66,7 +66,7 @@ final class SimulatedInstance {
 			steps.add(step("cancels", this::cancelOne));
 		}
 		if (!this.registry.session(KEY).leases().isEmpty()) {
-			steps.add(step("releases", this::releaseAll));
+			steps.add(step("releases", this::releaseOne));
 		}
 		offerNetwork(steps);
 	}
@@ -91,8 +91,22 @@ final class SimulatedInstance {
 		}
 	}
 
+	private void releaseOne() {
+		List<HeldLease> leases = leases();
+		leases.get(this.simulation.random().nextInt(leases.size())).release();
+	}
+
 	void releaseAll() {
-		this.registry.session(KEY).leases().forEach(HeldLease::release);
+		leases().forEach(HeldLease::release);
+	}
+
+	/** Sorted, because the order in the session depends on the random instance ID. */
+	private List<HeldLease> leases() {
+		return this.registry.session(KEY)
+			.leases()
+			.stream()
+			.sorted(Comparator.comparingLong((lease) -> lease.grant.id.counter()))
+			.toList();
 	}
 
 	void cancelAndReleaseAll() {
@@ -135,10 +149,16 @@ final class SimulatedInstance {
 							holding.lease + " is valid again"));
 				}
 			}
+			if (holding.lease.isValid() && holding.lease.grant.isShared()
+					&& !this.simulation.isCounted(holding.lease.grant.id)) {
+				this.simulation.record(new HistoryEntry.Unexpected(this.name, this.simulation.now(),
+						holding.lease + " is not a member in the store"));
+			}
 			if (holding.lease.hasEnded()) {
 				each.remove();
-				this.simulation.record(new HistoryEntry.Ended(this.name, KEY, holding.lease.fencingToken(),
-						holding.lastValidAt, this.simulation.now(), !holding.lease.isReleased()));
+				this.simulation
+					.record(new HistoryEntry.Ended(this.name, KEY, holding.lease.fencingToken(), member(holding.lease),
+							holding.lastValidAt, this.simulation.now(), !holding.lease.isReleased()));
 			}
 		}
 	}
@@ -152,16 +172,16 @@ final class SimulatedInstance {
 
 	private void attempt(long waitNanos, Duration ttl) {
 		RegistrySession session = this.registry.session(KEY);
-		LeaseDefinition definition = new LeaseDefinition(KEY, LockKind.LOCK, ttl, LockOptions.defaults(), Duration.ZERO,
-				null);
+		LeaseDefinition definition = ((DefaultDistributedLock) this.registry.obtain(KEY, randomOptions().withTtl(ttl)))
+			.definition();
 		Attempt attempt = new Attempt(this.simulation.now());
 		this.attempts.add(attempt);
 		attempt.future = session.enqueue(new Waiter(definition, waitNanos, session)).awaitAsync((lease) -> lease);
 		CompletableFuture<HeldLease> unused = attempt.future.whenComplete((lease, failure) -> {
 			this.attempts.remove(attempt);
 			if (lease != null) {
-				this.simulation.record(new HistoryEntry.Obtained(this.name, KEY, lease.fencingToken(),
-						attempt.requestedAt, this.simulation.now()));
+				this.simulation.record(new HistoryEntry.Obtained(this.name, KEY, lease.fencingToken(), member(lease),
+						definition.limit(), attempt.requestedAt, this.simulation.now()));
 				this.holdings.add(new Holding(lease));
 			}
 			else {
@@ -172,6 +192,19 @@ final class SimulatedInstance {
 										: HistoryEntry.FailureReason.HELD));
 			}
 		});
+	}
+
+	/** Shared requests are for the read lock, or for one of one to three permits. */
+	private LockOptions randomOptions() {
+		if (!this.simulation.chance(this.simulation.conditions().sharedPercent())) {
+			return LockOptions.defaults();
+		}
+		int permits = this.simulation.random().nextInt(4);
+		return (permits > 0) ? LockOptions.defaults().withPermits(permits) : LockOptions.defaults().withShared();
+	}
+
+	private static long member(HeldLease lease) {
+		return lease.grant.isShared() ? lease.grant.id.counter() : 0;
 	}
 
 	private void cancelOne() {

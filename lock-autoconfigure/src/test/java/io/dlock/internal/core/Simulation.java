@@ -141,6 +141,12 @@ final class Simulation {
 		}
 	}
 
+	/** Returns whether the store counts a shared grant, unless it may have lost it. */
+	boolean isCounted(GrantId member) {
+		return this.conditions.losesData()
+				|| this.observer.describe("key").toCompletableFuture().join().members().contains(member);
+	}
+
 	private @Nullable LockHolder holder() {
 		return this.observer.describe("key").toCompletableFuture().join().holder();
 	}
@@ -203,8 +209,9 @@ final class Simulation {
 	 * lost
 	 * @param losesData whether the store may lose all its data
 	 * @param notifies whether the store notifies the next waiter
+	 * @param sharedPercent the percentage of requests that are for permits or read locks
 	 */
-	record Conditions(int lossPercent, boolean losesData, boolean notifies) {
+	record Conditions(int lossPercent, boolean losesData, boolean notifies, int sharedPercent) {
 	}
 
 }

@@ -14,16 +14,17 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * Drives two instances through random interleavings of everything that can happen to one
- * key: waiters arrive, cancel and release; commands, replies and notifications are
- * delayed, duplicated or lost; time passes or the process pauses; the store loses data.
- * None of this may violate a rule of the checker. A failure prints its seed and its
- * steps.
+ * key: exclusive and shared waiters arrive, cancel and release; commands, replies and
+ * notifications are delayed, duplicated or lost; time passes or the process pauses; the
+ * store loses data. None of this may violate a rule of the checker. A failure prints its
+ * seed and its steps.
  */
 class SimulationTests {
 
@@ -43,22 +44,23 @@ class SimulationTests {
 	}
 
 	@ParameterizedTest
-	@CsvSource({ "0, true", "20, true", "5, false" })
+	@CsvSource({ "0, true, 0", "20, true, 0", "5, false, 0", "0, true, 100", "20, true, 70", "5, false, 70" })
 	@Tag("slow")
-	void randomInterleavingsViolateNoRule(int lossPercent, boolean notifies) {
-		assertNoViolations(new Simulation.Conditions(lossPercent, false, notifies));
+	void randomInterleavingsViolateNoRule(int lossPercent, boolean notifies, int sharedPercent) {
+		assertNoViolations(new Simulation.Conditions(lossPercent, false, notifies, sharedPercent));
 	}
 
 	/** A faster variant of the previous test, for the default build. */
 	@Test
 	void lossyNetworkViolatesNoRule() {
-		assertNoViolations(new Simulation.Conditions(5, false, true));
+		assertNoViolations(new Simulation.Conditions(5, false, true, 50));
 	}
 
-	@Test
+	@ParameterizedTest
+	@ValueSource(ints = { 0, 70 })
 	@Tag("slow")
-	void dataLossAffectsOnlyMutualExclusion() {
-		assertNoViolations(new Simulation.Conditions(5, true, true));
+	void dataLossAffectsOnlyMutualExclusion(int sharedPercent) {
+		assertNoViolations(new Simulation.Conditions(5, true, true, sharedPercent));
 	}
 
 	private static void assertNoViolations(Simulation.Conditions conditions) {
@@ -78,7 +80,7 @@ class SimulationTests {
 	/** Proves that the simulation can detect bugs. */
 	@ParameterizedTest
 	@CsvSource({ "SET_WITHOUT_NX, EXCLUSION", "RELEASE_WITHOUT_COMPARE, EXCLUSION", "WAKE_UP_BY_PUSH_ONLY, WAITING",
-			"NO_CLEAN_UP_AFTER_A_TIMEOUT, LEFTOVERS" })
+			"NO_CLEAN_UP_AFTER_A_TIMEOUT, LEFTOVERS", "LIMIT_OFF_BY_ONE, LIMIT" })
 	void checkerDetectsSeededBug(SeededBug bug, Rule broken) {
 		assertThat(violationsCausedBy(bug).filter((violation) -> violation.rule() == broken).findFirst())
 			.as("violations caused by %s in %d simulations", bug, SIMULATIONS)
@@ -86,8 +88,11 @@ class SimulationTests {
 	}
 
 	private static Stream<Violation> violationsCausedBy(SeededBug bug) {
+		int sharedPercent = (bug == SeededBug.LIMIT_OFF_BY_ONE) ? 100 : 0;
 		return Stream.iterate(0L, (seed) -> seed < SIMULATIONS, (seed) -> seed + 1)
-			.flatMap((seed) -> new Simulation(seed, new Simulation.Conditions(20, false, true), bug).run().stream());
+			.flatMap(
+					(seed) -> new Simulation(seed, new Simulation.Conditions(20, false, true, sharedPercent), bug).run()
+						.stream());
 	}
 
 }

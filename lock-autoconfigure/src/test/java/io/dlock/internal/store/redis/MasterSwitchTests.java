@@ -155,6 +155,37 @@ class MasterSwitchTests extends RedisTestSupport {
 	}
 
 	@Test
+	@Tag("slow")
+	void memberRejoinsFullGroupAndMemberThatItReplacedIsReported() {
+		StoreClient client = connect("a");
+		long token = client.join(KEY, 1, LONG_TTL, 2);
+		client.join(KEY, 2, LONG_TTL, 2);
+		replicate();
+		client.release(KEY, 2);
+		client.join(KEY, 3, LONG_TTL, 2);
+		announceFailover(0, 1, 2);
+		awaitSwitch(client);
+		assertThat(client.renewShared(KEY, 3, token, LONG_TTL, 2)).isEqualTo(new RenewResult.Renewed());
+		client.awaitNotification(KEY, 2);
+	}
+
+	@Test
+	@Tag("slow")
+	void releaseOfLastKnownMemberDoesNotHandOverBeforeOthersHaveRejoined() {
+		StoreClient client = connect("a");
+		long token = client.join(KEY, 1, LONG_TTL, 2);
+		client.queue(KEY, 2, LONG_TTL);
+		replicate();
+		client.release(KEY, 2);
+		client.join(KEY, 3, LONG_TTL, 2);
+		announceFailover(0, 1, 2);
+		awaitSwitch(client);
+		client.release(KEY, 1);
+		assertThat(client.renewShared(KEY, 3, token, LONG_TTL, 2)).isEqualTo(new RenewResult.Renewed());
+		await().until(() -> client.members(KEY).equals(List.of("a:3")));
+	}
+
+	@Test
 	void lockThatExpiredOnNewMasterBeforeSwitchIsRestored() {
 		StoreClient client = connect("a");
 		RenewRequest held = client.renewal(KEY, 1, client.acquire(KEY, 1, LONG_TTL), LONG_TTL);
@@ -390,7 +421,7 @@ class MasterSwitchTests extends RedisTestSupport {
 	/** Copies the current state of the lock to the new master. */
 	private void replicate() {
 		this.server.cli("MIGRATE", "127.0.0.1", Integer.toString(this.promoted.port()), "", "0", "5000", "COPY", "KEYS",
-				LOCK, QUEUE, WAITING, FENCE);
+				LOCK, QUEUE, WAITING, FENCE, MEMBERS);
 	}
 
 	private void announceFailover(int... sentinelIndexes) {

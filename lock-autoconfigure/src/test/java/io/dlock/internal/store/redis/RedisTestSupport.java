@@ -36,6 +36,8 @@ abstract class RedisTestSupport {
 
 	static final String FENCE = LOCK + ":fence";
 
+	static final String MEMBERS = LOCK + ":members";
+
 	private final List<Runnable> cleanups = new ArrayList<>();
 
 	private List<String> snapshot = List.of();

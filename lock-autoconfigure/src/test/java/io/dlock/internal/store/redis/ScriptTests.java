@@ -82,6 +82,18 @@ class ScriptTests extends RedisTestSupport {
 		assertThat(this.two.holder(KEY).orElseThrow().remaining()).isGreaterThan(Duration.ofDays(1_000));
 	}
 
+	@Test
+	void groupLeavesOnlyFenceBehind() {
+		long token = this.one.join(KEY, 1, LONG_TTL, 2);
+		this.two.join(KEY, 1, TEN_SECONDS, 2);
+		assertThat(this.server.cli("GET", LOCK)).isEqualTo("shared:" + token + " " + token);
+		assertThat(cliLong("PTTL", MEMBERS)).isBetween(50_000L, 60_000L);
+		this.one.release(KEY, 1);
+		assertThat(cliLong("PTTL", MEMBERS)).isBetween(1L, 10_000L);
+		this.two.release(KEY, 1);
+		assertThat(this.server.cli("KEYS", "*")).isEqualTo(FENCE);
+	}
+
 	// Tokens
 
 	@Test
@@ -206,6 +218,18 @@ class ScriptTests extends RedisTestSupport {
 		assertThat(this.server.cli("EXISTS", FENCE)).isEqualTo("1");
 		this.two.release(KEY, 1);
 		assertThat(this.one.holder(KEY)).isEmpty();
+	}
+
+	@Test
+	void membersAreRenewedAndHandedOverWhenOutOfMemory() {
+		long token = this.one.join(KEY, 1, LONG_TTL, 1);
+		this.two.queueShared(KEY, 1, LONG_TTL, 1);
+		exhaustMemory();
+		assertThat(this.one.renewShared(KEY, 1, token, LONG_TTL, 1)).isEqualTo(new RenewResult.Renewed());
+		this.one.release(KEY, 1);
+		this.two.join(KEY, 1, LONG_TTL, 1);
+		this.two.release(KEY, 1);
+		assertThatThrownBy(() -> this.one.join(KEY, 2, LONG_TTL, 1)).rootCause().hasMessageStartingWith("OOM");
 	}
 
 	// Retained locks

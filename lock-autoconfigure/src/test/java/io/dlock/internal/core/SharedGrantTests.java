@@ -1,0 +1,109 @@
+package io.dlock.internal.core;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+
+import io.dlock.Lease;
+import io.dlock.LockOptions;
+import io.dlock.LossReason;
+import io.dlock.internal.store.GrantId;
+import org.junit.jupiter.api.Test;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * Tests for the commands that a {@link LockStateMachine} sends for shared requests.
+ */
+class SharedGrantTests {
+
+	private static final LockOptions PERMIT = LockOptions.defaults().withPermits(3);
+
+	private static final Duration INTERVAL = RegistryFixture.TTL.dividedBy(3);
+
+	private final RegistryFixture fixture = new RegistryFixture();
+
+	@Test
+	void eachWaiterHasSeparateRequestAndNotification() {
+		CompletableFuture<Lease> first = this.fixture.acquire("a", PERMIT);
+		CompletableFuture<Lease> second = this.fixture.acquire("a", PERMIT);
+		this.fixture.nextAcquire().granted(100);
+		StubLockStore.Acquire queued = this.fixture.nextAcquire();
+		assertThat(queued.request().limit()).isEqualTo(3);
+		queued.queued(RegistryFixture.TTL);
+		this.fixture.release(first);
+		this.fixture.nextRelease().confirmed();
+		assertThat(second).as("no local handover").isNotDone();
+		this.fixture.store.listener().changed(queued.id());
+		this.fixture.nextAcquire().granted(100);
+		this.fixture.release(second);
+		assertThat(this.fixture.nextRelease().id()).isEqualTo(queued.id());
+		assertThat(this.fixture.store.isIdle()).isTrue();
+		assertThat(this.fixture.keysInUse()).isZero();
+	}
+
+	@Test
+	void grantThatExpiredBeforeArrivalIsRequestedAgainWithoutRelease() {
+		CompletableFuture<Lease> permit = this.fixture.acquire("a", PERMIT);
+		StubLockStore.Acquire late = this.fixture.nextAcquire();
+		this.fixture.time.suspend(RegistryFixture.TTL);
+		late.granted(100);
+		StubLockStore.Acquire again = this.fixture.nextAcquire();
+		assertThat(again.id()).isEqualTo(late.id());
+		again.granted(200);
+		assertThat(permit.join().fencingToken()).isEqualTo(200);
+	}
+
+	@Test
+	void renewalThatMayHaveFollowedReleaseIsReleasedAgain() {
+		CompletableFuture<Lease> permit = holdUntilRenewalIsDue();
+		StubLockStore.Renew renewal = this.fixture.nextRenewal();
+		this.fixture.release(permit);
+		this.fixture.nextRelease().confirmed();
+		renewal.renewed();
+		assertThat(this.fixture.nextRelease().id()).isEqualTo(renewal.request().id());
+		assertThat(this.fixture.keysInUse()).isZero();
+	}
+
+	/** The work under the permit needs that time to stop. */
+	@Test
+	void expiredPermitStaysTakenForRestOfTtlDespiteLateRenewalResponse() {
+		CompletableFuture<Lease> permit = holdUntilRenewalIsDue();
+		StubLockStore.Renew renewal = this.fixture.nextRenewal();
+		this.fixture.time.advance(permit.join().remaining());
+		renewal.renewed();
+		assertThat(this.fixture.events).endsWith("lost a 100 EXPIRED");
+		assertThat(this.fixture.store.isIdle()).isTrue();
+		this.fixture.time.advance(RegistryFixture.MARGIN);
+		assertThat(this.fixture.nextRelease().id()).isEqualTo(renewal.request().id());
+	}
+
+	@Test
+	void lossOfOnePermitDoesNotAffectAnother() {
+		CompletableFuture<Lease> lost = holdUntilRenewalIsDue();
+		StubLockStore.Renew renewal = this.fixture.nextRenewal();
+		CompletableFuture<Lease> kept = this.fixture.acquire("a", PERMIT);
+		this.fixture.nextAcquire().granted(100);
+		renewal.lost(LossReason.TAKEN_OVER, "held by shared");
+		assertThat(lost.join().isValid()).isFalse();
+		assertThat(kept.join().isValid()).isTrue();
+	}
+
+	@Test
+	void notificationForAbandonedMemberReleasesIt() {
+		CompletableFuture<Lease> permit = this.fixture.acquire("a", PERMIT);
+		StubLockStore.Acquire request = this.fixture.nextAcquire();
+		request.granted(100);
+		GrantId abandoned = new GrantId("a", request.id().instanceId(), request.id().counter() + 1);
+		this.fixture.store.listener().changed(abandoned);
+		assertThat(this.fixture.nextRelease().id()).isEqualTo(abandoned);
+		assertThat(permit.join().isValid()).isTrue();
+	}
+
+	private CompletableFuture<Lease> holdUntilRenewalIsDue() {
+		CompletableFuture<Lease> permit = this.fixture.acquire("a", PERMIT);
+		this.fixture.nextAcquire().granted(100);
+		this.fixture.time.advance(INTERVAL);
+		return permit;
+	}
+
+}

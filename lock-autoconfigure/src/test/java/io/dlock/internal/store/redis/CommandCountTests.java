@@ -1,0 +1,77 @@
+package io.dlock.internal.store.redis;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+import io.dlock.DistributedLock;
+import io.dlock.Lease;
+import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.LeaseSettings;
+import io.dlock.testing.CommandRecorder;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+/**
+ * Tests how many commands a registry sends to Redis for one acquisition and release.
+ */
+class CommandCountTests extends RedisTestSupport {
+
+	private DefaultLockRegistry locks;
+
+	@BeforeEach
+	void startRegistryAndLoadScripts() {
+		this.locks = new DefaultLockRegistry(store(), new LeaseSettings("app", LONG_TTL, TEN_SECONDS), List.of());
+		this.locks.start();
+		this.locks.obtain("other").call(() -> "done");
+	}
+
+	@AfterEach
+	void stopRegistry() {
+		if (this.locks != null) { // Null if the test was skipped for lack of Redis.
+			this.locks.stop(Duration.ZERO, TEN_SECONDS);
+		}
+	}
+
+	@Test
+	void freeExclusiveLockDoesNoWorkForGroups() {
+		try (CommandRecorder recorder = this.server.record()) {
+			this.locks.obtain(KEY).call(() -> "done");
+			assertThat(requests(recorder)).hasSize(2);
+			assertThat(recorder.commandsInScripts(this.server)).containsExactly("TIME", "GET", "EXISTS", "SET", "PTTL",
+					"SET", "GET", "EXISTS", "DEL");
+		}
+	}
+
+	@ParameterizedTest
+	@ValueSource(ints = { 1, 3, 200 })
+	void freePermitTakesTwoCommandsAndContendedOneThree(int permits) throws InterruptedException {
+		DistributedLock semaphore = this.locks.obtainSemaphore(KEY, permits);
+		List<Lease> held = new ArrayList<>();
+		while (held.size() < permits - 1) {
+			held.add(semaphore.acquire());
+		}
+		try (CommandRecorder recorder = this.server.record()) {
+			Lease free = semaphore.acquire();
+			CompletableFuture<Lease> contended = semaphore.acquireAsync();
+			await().until(() -> cliLong("ZCARD", QUEUE) == 1);
+			free.close();
+			contended.join().close();
+			assertThat(requests(recorder)).hasSize(2 + 3);
+		}
+		held.forEach(Lease::close);
+	}
+
+	/** Omits renewals, which lack the queue's key and depend only on the elapsed time. */
+	private List<String> requests(CommandRecorder recorder) {
+		return recorder.commands(this.server).stream().filter((command) -> command.contains(WAITING)).toList();
+	}
+
+}
