@@ -85,6 +85,8 @@ public interface Lease extends AutoCloseable {
 	 * @throws E if the callback fails
 	 * @throws LockLostException if the lease was lost before the callback returned
 	 * @throws IllegalMonitorStateException if the lease has already been released
+	 * @throws IllegalStateException if the thread would own both a permit and the read
+	 * lock of the key
 	 */
 	<T extends @Nullable Object, E extends Exception> T call(LockedCallable<T, E> work) throws E;
 

@@ -227,6 +227,9 @@ class SharedLockTests extends TwoInstancesTestSupport {
 			assertThatIllegalStateException().isThrownBy(semaphore(5)::lock);
 			assertThatIllegalStateException().isThrownBy(semaphore(5)::acquireAsync);
 		});
+		try (Lease reader = granted(readLock(this.registry).acquireAsync())) {
+			assertThatIllegalStateException().isThrownBy(() -> semaphore(5).call(() -> reader.call(() -> "never")));
+		}
 	}
 
 	@Test

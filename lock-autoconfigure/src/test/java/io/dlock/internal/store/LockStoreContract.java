@@ -54,7 +54,7 @@ public abstract class LockStoreContract {
 
 	protected StoreClient two;
 
-	StoreClient three;
+	protected StoreClient three;
 
 	protected LockStoreContract(StoreFixture store) {
 		this.store = store;
