@@ -2,7 +2,6 @@ package io.dlock.autoconfigure;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.Stream;
 
@@ -86,11 +85,11 @@ class RegistryLifecycleTests {
 	@EnumSource
 	void shutdownWaitsForWorkUnderLock(Work work) {
 		TestApplication application = run(ContendingRunner.class);
-		CountDownLatch proceed = new CountDownLatch(1);
+		CompletableFuture<Void> proceed = new CompletableFuture<>();
 		CompletableFuture<String> result = start(work, application, proceed);
 		CompletableFuture<Void> closed = CompletableFuture.runAsync(application::close);
 		Awaitility.await().during(Duration.ofMillis(200)).until(() -> !closed.isDone());
-		proceed.countDown();
+		proceed.complete(null);
 		assertThat(result).succeedsWithin(Duration.ofSeconds(20)).isEqualTo("valid: true");
 		assertThat(closed).succeedsWithin(Duration.ofSeconds(20));
 		assertThat(application.events().descriptions()).containsExactly("Acquired adm", "Released adm");
@@ -105,12 +104,12 @@ class RegistryLifecycleTests {
 		InMemoryLockStore elsewhere = application.bean(Elsewhere.class).store();
 		elsewhere.start("elsewhere", (grant) -> {
 		});
-		CountDownLatch proceed = new CountDownLatch(1);
+		CompletableFuture<Void> proceed = new CompletableFuture<>();
 		CompletableFuture<String> result = start(work, application, proceed);
 		application.close();
 		assertThat(application.events().descriptions()).containsExactly("Acquired adm", "Lost adm");
 		assertThat(elsewhere.describe("adm").toCompletableFuture().join().holder()).as("the holder").isNotNull();
-		proceed.countDown();
+		proceed.complete(null);
 		if (work == Work.CALL) {
 			assertThat(result).failsWithin(Duration.ofSeconds(20))
 				.withThrowableThat()
@@ -127,17 +126,18 @@ class RegistryLifecycleTests {
 	void pauseDoesNotWaitForWork() {
 		try (TestApplication application = run(ContendingRunner.class,
 				"spring.lifecycle.timeout-per-shutdown-phase=1h")) {
-			CountDownLatch proceed = new CountDownLatch(1);
+			CompletableFuture<Void> proceed = new CompletableFuture<>();
 			CompletableFuture<String> result = start(Work.LEASE, application, proceed);
 			application.context().stop();
-			proceed.countDown();
+			proceed.complete(null);
 			assertThat(result).succeedsWithin(Duration.ofSeconds(20)).isEqualTo("valid: false");
 			application.context().start();
 			assertThat(application.locks().obtain("other").tryLock()).isTrue();
 		}
 	}
 
-	private static CompletableFuture<String> start(Work work, TestApplication application, CountDownLatch proceed) {
+	private static CompletableFuture<String> start(Work work, TestApplication application,
+			CompletableFuture<Void> proceed) {
 		DistributedLock lock = application.locks().obtain("adm");
 		CompletableFuture<String> result = switch (work) {
 			case CALL -> CompletableFuture.supplyAsync(() -> lock.call(() -> end(proceed, lock.currentLease())));
@@ -156,13 +156,9 @@ class RegistryLifecycleTests {
 		return result;
 	}
 
-	private static String end(CountDownLatch proceed, Lease lease) {
-		try {
-			proceed.await();
-		}
-		catch (InterruptedException ex) {
-			throw new AssertionError(ex);
-		}
+	/** Ignores interrupts, so that the work outlasts the shutdown. */
+	private static String end(CompletableFuture<Void> proceed, Lease lease) {
+		proceed.join();
 		return "valid: " + lease.isValid();
 	}
 
