@@ -1,15 +1,14 @@
 package io.dlock.internal.aop;
 
-import java.lang.reflect.Proxy;
+import java.lang.reflect.Method;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 import io.dlock.LockHolder;
 import io.dlock.LockRegistry;
@@ -46,9 +45,6 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 
 	private final Supplier<LockRegistry> registry;
 
-	/** The names of the beans whose workers have been registered or reported. */
-	private final Set<String> knownBeans = ConcurrentHashMap.newKeySet();
-
 	/**
 	 * The workers, sorted by key. They are found on first use, because meter binders may
 	 * need them before {@link #afterSingletonsInstantiated()} is called.
@@ -71,63 +67,46 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 	public void afterSingletonsInstantiated() {
 		// An invalid worker should fail startup, even if workers are disabled.
 		this.workers.obtain();
-		this.postProcessor.setWorkerBeanListener(this::reportIfUndiscovered);
 	}
 
 	/**
-	 * Reports the workers that {@link #findWorkers()} could not see. Until a lazy or
-	 * scoped bean is created, only its declared type is known, which may be an interface.
-	 */
-	private void reportIfUndiscovered(String createdName, Class<?> beanClass) {
-		String beanName = ScopedProxyUtils.isScopedTarget(createdName)
-				? ScopedProxyUtils.getOriginalBeanName(createdName) : createdName;
-		if (this.knownBeans.contains(beanName) || !this.context.containsBeanDefinition(beanName)) {
-			return;
-		}
-		for (LockAttribute attribute : this.attributeSource.findWorkers(beanName, beanClass)) {
-			validateScope(beanName, attribute);
-			logger.warn("{} will not run because the class of bean '{}' was unknown at startup. Declare {} as the"
-					+ " return type of its @Bean method", attribute, beanName, beanClass.getName());
-		}
-		this.knownBeans.add(beanName);
-	}
-
-	/**
-	 * Finds and validates the workers, initializing their beans even if they are lazy.
+	 * Finds and validates the workers. Like {@code @Scheduled} methods, they only run on
+	 * beans that Spring has post-processed, which excludes a {@code @MockitoBean}.
 	 */
 	private Collection<Worker> findWorkers() {
+		List<String> declared = Stream.of(this.context.getBeanDefinitionNames()).filter(this::declaresWorker).toList();
+		declared.forEach(this.context::getBean); // The bean may be lazy.
+		Map<String, Class<?>> beanClasses = this.postProcessor.collectWorkerBeans();
 		Map<String, Worker> workersByKey = new TreeMap<>();
 		for (String beanName : this.context.getBeanDefinitionNames()) {
-			Class<?> beanClass = candidateClass(beanName);
+			Class<?> beanClass = beanClasses.get(beanName);
 			if (beanClass != null) {
 				for (LockAttribute attribute : this.attributeSource.findWorkers(beanName, beanClass)) {
 					register(beanName, attribute, workersByKey);
 				}
 			}
+			else if (declared.contains(beanName)) {
+				logger
+					.warn("The workers of bean '{}' will not run because Spring has not post-processed it. It is a test"
+							+ " double, or a dependency of a BeanPostProcessor", beanName);
+			}
 		}
 		return workersByKey.values();
 	}
 
-	/** Returns the class to search for workers, or {@code null} to skip the bean. */
-	private @Nullable Class<?> candidateClass(String beanName) {
+	private boolean declaresWorker(String beanName) {
 		Class<?> type = this.context.getType(beanName);
-		if (type != null && Proxy.isProxyClass(type)) {
-			type = AopUtils.getTargetClass(this.context.getBean(beanName));
-		}
 		if (type == null || ScopedProxyUtils.isScopedTarget(beanName)) {
-			return null;
+			return false;
 		}
-		return ClassUtils.getUserClass(type);
+		List<Method> methods = LockAttributeSource.findWorkerMethods(ClassUtils.getUserClass(type));
+		methods.forEach((method) -> validateScope(beanName, method));
+		return !methods.isEmpty();
 	}
 
 	private void register(String beanName, LockAttribute attribute, Map<String, Worker> workersByKey) {
-		validateScope(beanName, attribute);
-		this.knownBeans.add(beanName);
+		validateScope(beanName, attribute.method());
 		Object bean = attribute.bean().get();
-		if (MockitoMocks.isMock(bean)) {
-			logger.info("{} will not run because bean '{}' is a mock", attribute, beanName);
-			return;
-		}
 		IgnoredAnnotationValidator.validateMethod(bean, attribute.method());
 		LockedMethodValidator.validateInterceptable(attribute.method(), AopUtils.getTargetClass(bean), bean);
 		// Fails if the bean is a JDK proxy whose interfaces do not declare the method.
@@ -145,13 +124,13 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 	 * Requires a singleton. A worker never returns, so it would outlive its bean, and
 	 * Spring Cloud's refresh scope, which waits for running calls, would block forever.
 	 */
-	private void validateScope(String beanName, LockAttribute attribute) {
+	private void validateScope(String beanName, Method method) {
 		var beanFactory = (ConfigurableListableBeanFactory) this.context.getAutowireCapableBeanFactory();
 		String targetName = ScopedProxyUtils.getTargetBeanName(beanName);
 		String definitionName = beanFactory.containsBeanDefinition(targetName) ? targetName : beanName;
 		BeanDefinition definition = beanFactory.getMergedBeanDefinition(definitionName);
 		if (!definition.isSingleton()) {
-			throw new InvalidLockAnnotationException(attribute.method(),
+			throw new InvalidLockAnnotationException(method,
 					("Bean '%s' has scope '%s', but a worker runs for the life of the application. Move the worker to a"
 							+ " singleton bean that calls the scoped bean for each unit of work")
 						.formatted(beanName, definition.getScope()));

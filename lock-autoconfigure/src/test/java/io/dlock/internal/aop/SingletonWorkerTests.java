@@ -325,9 +325,9 @@ class SingletonWorkerTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(classes = { LazyImports.class, ScopedImports.class, ProxiedImports.class, ByInterface.class })
+	@ValueSource(classes = { LazyImports.class, ProxiedImports.class, ByInterface.class })
 	@Tag("slow")
-	void workerRunsOnLazyScopedAndProxiedBeans(Class<?> source, CapturedOutput output) {
+	void workerRunsOnLazyAndProxiedBeans(Class<?> source, CapturedOutput output) {
 		run(source);
 		this.work.awaitCall(1);
 		assertThat(output).doesNotContain("will not run");
@@ -410,15 +410,16 @@ class SingletonWorkerTests {
 
 	@ParameterizedTest
 	@ValueSource(classes = { TransactionalClass.class, AsyncWorker.class, PrivateWorker.class, SameKey.class,
-			HiddenWorker.class, PrototypeImports.class, RefreshableImports.class, RefreshableByInterface.class })
+			HiddenWorker.class, PrototypeImports.class, ScopedImports.class, RefreshableImports.class })
 	void startupWhenWorkerIsInvalidFails(Class<?> type) {
 		assertThatException().isThrownBy(() -> run(type))
 			.withStackTraceContaining(type.getAnnotation(ExpectedFailure.class).value());
 	}
 
-	@Test
-	void workerThatIsHiddenByDeclaredTypeOfLazyBeanIsReported(CapturedOutput output) {
-		run(LazyByInterface.class);
+	@ParameterizedTest
+	@ValueSource(classes = { LazyByInterface.class, RefreshableByInterface.class })
+	void workerThatIsHiddenByDeclaredTypeIsReported(Class<?> source, CapturedOutput output) {
+		run(source);
 		this.application.getBean("imports");
 		assertThat(this.workers.activeByName()).isEmpty();
 		assertThat(output).containsOnlyOnce("will not run because the class of bean 'imports' was unknown at startup");
@@ -583,6 +584,7 @@ class SingletonWorkerTests {
 
 	}
 
+	@ExpectedFailure("has scope 'prototype'")
 	@Configuration(proxyBeanMethods = false)
 	static class ScopedImports {
 
@@ -611,7 +613,6 @@ class SingletonWorkerTests {
 
 	}
 
-	@ExpectedFailure("Bean 'imports' has scope 'refresh'")
 	@Configuration(proxyBeanMethods = false)
 	static class RefreshableByInterface {
 
