@@ -32,6 +32,8 @@ final class EventPublisher implements Executor {
 
 	private final Timer timer;
 
+	private final Executor completions;
+
 	private final AtomicInteger pendingTasks = new AtomicInteger();
 
 	EventPublisher(LockRegistry registry, List<Consumer<LockEvent>> listeners, ExecutorService executor, Timer timer) {
@@ -39,6 +41,7 @@ final class EventPublisher implements Executor {
 		this.listeners = listeners;
 		this.executor = executor;
 		this.timer = timer;
+		this.completions = new CompletionQueue(this, timer);
 	}
 
 	/** Creates the default pool. After its shutdown, each task gets a new thread. */
@@ -68,6 +71,14 @@ final class EventPublisher implements Executor {
 			runUserCode(task);
 			taskFinished();
 		});
+	}
+
+	/**
+	 * Returns the executor for the results of asynchronous acquisitions and releases,
+	 * which arrive in bursts. Unlike a loss, they may wait briefly for a thread.
+	 */
+	Executor completions() {
+		return this.completions;
 	}
 
 	private void submit(Runnable task) {

@@ -170,7 +170,7 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 		LockStateMachine owner = Objects.requireNonNull(this.stateMachine);
 		// This waiter completes during a transition, so its dependent stages are deferred
 		// until the state is unlocked.
-		Executor executor = (task) -> owner.defer(() -> this.session.events.execute(task));
+		Executor executor = (task) -> owner.defer(() -> this.session.events.completions().execute(task));
 		CompletableFuture<T> future = new CompletableFuture<>();
 		CompletableFuture<?> unused = this.waitStarted
 			.thenCompose((event) -> (event == null) ? CompletableFuture.completedFuture(null)

@@ -1,0 +1,113 @@
+package io.dlock.internal.core;
+
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Completes asynchronous acquisitions and releases on a small number of event threads.
+ * <p>
+ * With a thread for each completion, a burst of 10,000 acquisitions started up to 200
+ * threads. They starved the thread that reads the store's responses, so commands timed
+ * out. A completion runs application code, however, which may block. More threads are
+ * therefore added for as long as the queue moves slowly.
+ */
+final class CompletionQueue implements Executor {
+
+	private static final int THREADS = Math.max(4, Runtime.getRuntime().availableProcessors());
+
+	private static final long CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+	/** A thread is added if fewer tasks than this have started since the last check. */
+	private static final int MIN_PROGRESS = 10;
+
+	private final Executor threads;
+
+	private final Timer timer;
+
+	/** Guarded by this, as are the remaining fields. */
+	private final Queue<Runnable> waiting = new ArrayDeque<>();
+
+	private int activeThreads;
+
+	private int startedSinceCheck;
+
+	private boolean checkScheduled;
+
+	/**
+	 * Creates a queue.
+	 * @param threads runs each task immediately, on a separate thread
+	 */
+	CompletionQueue(Executor threads, Timer timer) {
+		this.threads = threads;
+		this.timer = timer;
+	}
+
+	@Override
+	public void execute(Runnable task) {
+		if (reserveThreadOrEnqueue(task)) {
+			this.threads.execute(() -> drain(task));
+		}
+		else {
+			scheduleCheck();
+		}
+	}
+
+	private synchronized boolean reserveThreadOrEnqueue(Runnable task) {
+		if (this.activeThreads < THREADS) {
+			this.activeThreads++;
+			return true;
+		}
+		this.waiting.add(task);
+		return false;
+	}
+
+	private void drain(@Nullable Runnable first) {
+		for (Runnable task = (first != null) ? first : next(); task != null; task = next()) {
+			EventPublisher.runUserCode(task);
+			Thread.interrupted(); // An interrupt must not affect the next task.
+		}
+	}
+
+	/** Returns the next task, or {@code null} after giving up the calling thread. */
+	private synchronized @Nullable Runnable next() {
+		Runnable task = this.waiting.poll();
+		if (task != null) {
+			this.startedSinceCheck++;
+		}
+		else {
+			this.activeThreads--;
+		}
+		return task;
+	}
+
+	private void scheduleCheck() {
+		synchronized (this) {
+			if (this.checkScheduled || this.waiting.isEmpty()) {
+				return;
+			}
+			this.checkScheduled = true;
+			this.startedSinceCheck = 0;
+		}
+		this.timer.schedule(CHECK_INTERVAL_NANOS, this::addThreadIfSlow);
+	}
+
+	private void addThreadIfSlow() {
+		boolean slow;
+		synchronized (this) {
+			this.checkScheduled = false;
+			slow = !this.waiting.isEmpty() && this.startedSinceCheck < MIN_PROGRESS;
+			if (slow) {
+				this.activeThreads++;
+			}
+		}
+		if (slow) {
+			this.threads.execute(() -> drain(null));
+		}
+		scheduleCheck();
+	}
+
+}
