@@ -5,9 +5,9 @@ import io.dlock.internal.actuate.Dashboard;
 import io.dlock.internal.actuate.DashboardEndpointWebExtension;
 import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.actuate.DlockEndpointJmxExtension;
-import io.dlock.internal.actuate.ReactiveDashboardEndpointWebExtension;
 import io.dlock.internal.aop.WorkerSupervisor;
 import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.reactive.ReactiveDashboardEndpointWebExtension;
 import io.dlock.internal.schedule.JobOperations;
 
 import org.springframework.beans.factory.ObjectProvider;

@@ -10,6 +10,7 @@ import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
 import io.dlock.internal.aop.PreLockCheckPostProcessor;
 import io.dlock.internal.aop.WorkerSupervisor;
 import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.reactive.ReactorAdvice;
 import io.dlock.internal.schedule.DefaultExecutionCoordinator;
 import io.dlock.internal.schedule.JobOperations;
 import io.dlock.internal.schedule.JobPoller;
@@ -53,9 +54,11 @@ class JobConfiguration {
 	static LockAnnotationBeanPostProcessor dlockAnnotationBeanPostProcessor(ObjectProvider<LockRegistry> registry,
 			DefaultExecutionCoordinator coordinator, ObjectProvider<ObservationRegistry> observations,
 			ApplicationContext context) {
+		// Unlike a constructor reference, the lambda does not load the class that needs
+		// Reactor.
 		LockAnnotationBeanPostProcessor postProcessor = new LockAnnotationBeanPostProcessor(context,
 				() -> RegistryLifecycle.unwrap(registry.getObject()), coordinator,
-				() -> observationRegistry(observations));
+				() -> observationRegistry(observations), () -> new ReactorAdvice());
 		// Spring Framework 6 does not apply Boot's default to custom post-processors.
 		postProcessor.setProxyTargetClass(
 				context.getEnvironment().getProperty("spring.aop.proxy-target-class", Boolean.class, true));

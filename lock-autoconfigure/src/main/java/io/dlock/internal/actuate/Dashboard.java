@@ -17,7 +17,7 @@ import org.springframework.web.util.HtmlUtils;
  */
 public final class Dashboard {
 
-	static final String MEDIA_TYPE = "text/html;charset=UTF-8";
+	public static final String MEDIA_TYPE = "text/html;charset=UTF-8";
 
 	private static final Map<String, MimeType> ASSETS = Map.of("dashboard.js",
 			new MimeType("text", "javascript", StandardCharsets.UTF_8), "dashboard.css",
@@ -40,7 +40,7 @@ public final class Dashboard {
 			.replace("{writable}", Boolean.toString(writable));
 	}
 
-	String render(Csrf csrf) {
+	public String render(Csrf csrf) {
 		return this.template.replace("{csrf.parameter}", HtmlUtils.htmlEscape(csrf.parameterName()))
 			.replace("{csrf.header}", HtmlUtils.htmlEscape(csrf.headerName()))
 			.replace("{csrf.token}", HtmlUtils.htmlEscape(csrf.token()));
@@ -70,15 +70,15 @@ public final class Dashboard {
 	 * @param parameterName the query parameter to use, or empty
 	 * @param headerName the header to use, or empty
 	 */
-	record Csrf(String token, String parameterName, String headerName) {
+	public record Csrf(String token, String parameterName, String headerName) {
 
-		static final Csrf NONE = new Csrf("", "", "");
+		public static final Csrf NONE = new Csrf("", "", "");
 
 		static Csrf asParameter(String name, String token) {
 			return new Csrf(token, name, "");
 		}
 
-		static Csrf asHeader(String name, String token) {
+		public static Csrf asHeader(String name, String token) {
 			return new Csrf(token, "", name);
 		}
 

@@ -42,12 +42,12 @@ public abstract class DlockEndpointWebExtension {
 
 	private final Dashboard dashboard;
 
-	DlockEndpointWebExtension(DlockEndpoint delegate, Dashboard dashboard) {
+	protected DlockEndpointWebExtension(DlockEndpoint delegate, Dashboard dashboard) {
 		this.delegate = delegate;
 		this.dashboard = dashboard;
 	}
 
-	Dashboard getDashboard() {
+	protected Dashboard getDashboard() {
 		return this.dashboard;
 	}
 

@@ -66,6 +66,11 @@ public interface ExecutionCoordinator {
 		/** Returns the execution as it was recorded when it started. */
 		JobExecution execution();
 
+		/** Whether a scheduler with a fixed delay has invoked the job's own method. */
+		default boolean hasFixedDelay() {
+			return false;
+		}
+
 		/** Whether the application is shutting down, which may cause the job to fail. */
 		boolean isStopping();
 

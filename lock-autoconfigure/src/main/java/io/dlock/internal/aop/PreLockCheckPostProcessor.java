@@ -55,6 +55,7 @@ public record PreLockCheckPostProcessor(ExecutionCoordinator coordinator) implem
 			addChecks(proxy, (PointcutAdvisor) lockAdvisor);
 		}
 		if (!lockAdvisors.isEmpty()) {
+			makeOuterAdviceRepeatable(proxy, lockAdvisors.get(lockAdvisors.size() - 1));
 			proxy.addAdvisor(0, attachingAdvisor(JOB_METHODS));
 		}
 		if (Stream.of(proxy.getAdvisors()).anyMatch(AsyncAnnotationAdvisor.class::isInstance)) {
@@ -70,8 +71,20 @@ public record PreLockCheckPostProcessor(ExecutionCoordinator coordinator) implem
 				Pointcut lockedAndChecked = new ComposablePointcut(lockAdvisor.getPointcut())
 					.intersection(((PointcutAdvisor) advisor).getPointcut());
 				MethodInterceptor check = new PreLockCheckInterceptor((MethodInterceptor) advisor.getAdvice(),
-						this.coordinator);
+						this.coordinator, ((LockInterceptor) lockAdvisor.getAdvice())::reactiveAdvice);
 				proxy.addAdvisor(proxy.indexOf(lockAdvisor), new DefaultPointcutAdvisor(lockedAndChecked, check));
+			}
+		}
+	}
+
+	private static void makeOuterAdviceRepeatable(Advised proxy, Advisor innermostLock) {
+		if (Stream.of(proxy.getAdvisors()).noneMatch(LockAnnotationBeanPostProcessor::isReactiveAdvisor)) {
+			return;
+		}
+		for (Advisor advisor : List.of(proxy.getAdvisors()).subList(0, proxy.indexOf(innermostLock))) {
+			if (advisor instanceof PointcutAdvisor outer && RepeatableAdvice.isRequiredFor(outer.getAdvice())) {
+				proxy.replaceAdvisor(outer, new DefaultPointcutAdvisor(outer.getPointcut(),
+						new RepeatableAdvice((MethodInterceptor) outer.getAdvice())));
 			}
 		}
 	}

@@ -42,6 +42,12 @@ record ClaimedExecution(JobStateRepository repository, LockAttribute job, JobTas
 	}
 
 	@Override
+	public boolean hasFixedDelay() {
+		Schedule schedule = this.task.schedule();
+		return this.task.isJob() && schedule.period() != null && !schedule.fixedRate();
+	}
+
+	@Override
 	public boolean isStopping() {
 		return this.repository.registry().isStopping();
 	}

@@ -12,6 +12,7 @@ import io.dlock.event.LockEvent;
 import io.dlock.internal.aop.ExecutionCoordinator.Claim;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.reactive.ReactorAdvice;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationHandler;
 import io.micrometer.observation.ObservationRegistry;
@@ -61,7 +62,7 @@ final class AopTestContext {
 		ExecutionCoordinator coordinator = new StubCoordinator(() -> this.claim);
 		this.beans.registerBean(LockAnnotationBeanPostProcessor.class,
 				() -> new LockAnnotationBeanPostProcessor(this.beans, this::registry, coordinator,
-						() -> this.observations));
+						() -> this.observations, ReactorAdvice::new));
 		this.beans.registerBean(PreLockCheckPostProcessor.class, () -> new PreLockCheckPostProcessor(coordinator));
 	}
 

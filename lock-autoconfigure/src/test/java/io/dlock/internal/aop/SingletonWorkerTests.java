@@ -19,6 +19,7 @@ import io.dlock.internal.aop.JobExecution.State;
 import io.dlock.internal.aop.WorkerSupervisor.WorkerStatus;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.reactive.ReactorAdvice;
 import io.dlock.testing.EventRecorder;
 import io.dlock.testing.NewThreads;
 import io.dlock.testing.Operator;
@@ -346,7 +347,7 @@ class SingletonWorkerTests {
 			context.registerBean(Imports.class, () -> new Imports(this.work));
 			context.registerBean(LockAnnotationBeanPostProcessor.class,
 					() -> new LockAnnotationBeanPostProcessor(context, () -> registry, AopTestContext.NO_SCHEDULER,
-							() -> ObservationRegistry.NOOP));
+							() -> ObservationRegistry.NOOP, ReactorAdvice::new));
 			context.registerBean(WorkerSupervisor.class, () -> new WorkerSupervisor(context,
 					context.getBean(LockAnnotationBeanPostProcessor.class), () -> registry));
 			context.refresh();

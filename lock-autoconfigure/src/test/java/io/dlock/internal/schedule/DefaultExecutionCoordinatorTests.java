@@ -350,7 +350,7 @@ class DefaultExecutionCoordinatorTests {
 		List<JobTask> tasks = Stream.of("UTC", "Europe/Berlin")
 			.map((zone) -> Schedule.of(new FireTimes(new CronTrigger("0 0 2 * * *", ZoneId.of(zone)))))
 			.map((schedule) -> new JobTask(mock(), this.one.job, mock(), schedule, Duration.ZERO,
-					() -> ObservationRegistry.NOOP))
+					() -> ObservationRegistry.NOOP, mock()))
 			.toList();
 		Instant start = this.one.poll(tasks.get(0)).now().truncatedTo(ChronoUnit.MILLIS);
 		this.two.poll(tasks.get(1));
@@ -543,7 +543,7 @@ class DefaultExecutionCoordinatorTests {
 
 		JobTask task() {
 			return new JobTask(mock(), null, this.scheduler, this.schedule, Duration.ZERO,
-					() -> ObservationRegistry.NOOP);
+					() -> ObservationRegistry.NOOP, mock());
 		}
 
 		JobSnapshot poll(JobTask... tasks) {

@@ -399,7 +399,7 @@ class JobOutcomesTests {
 				JobOutcomesTests.this.options));
 
 		private final JobTask task = new JobTask(mock(), null, mock(), JobOutcomesTests.this.schedule, Duration.ZERO,
-				() -> ObservationRegistry.NOOP);
+				() -> ObservationRegistry.NOOP, mock());
 
 		private final DefaultLockRegistry registry;
 

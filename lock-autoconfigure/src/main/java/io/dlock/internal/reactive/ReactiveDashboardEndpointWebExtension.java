@@ -1,6 +1,9 @@
-package io.dlock.internal.actuate;
+package io.dlock.internal.reactive;
 
+import io.dlock.internal.actuate.Dashboard;
 import io.dlock.internal.actuate.Dashboard.Csrf;
+import io.dlock.internal.actuate.DlockEndpoint;
+import io.dlock.internal.actuate.DlockEndpointWebExtension;
 import reactor.core.publisher.Mono;
 import reactor.util.context.ContextView;
 

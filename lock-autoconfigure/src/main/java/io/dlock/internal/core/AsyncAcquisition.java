@@ -1,0 +1,110 @@
+package io.dlock.internal.core;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+
+import io.dlock.DistributedLock;
+import io.dlock.Lease;
+import io.dlock.LeaseGroup;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Acquires all of a list of locks or none of them, like {@link DefaultLeaseGroup#acquire}
+ * but without blocking. Because no thread owns the locks, the caller supplies the leases
+ * through which it can reenter them.
+ */
+@SuppressWarnings("FutureReturnValueIgnored") // Every outcome completes the result.
+public final class AsyncAcquisition {
+
+	private final List<DistributedLock> locks;
+
+	private final Duration timeout;
+
+	private final List<Lease> held;
+
+	private final long startNanos = System.nanoTime();
+
+	private final CompletableFuture<LeaseGroup> result = new CompletableFuture<>();
+
+	private AsyncAcquisition(List<DistributedLock> locks, Duration timeout, List<Lease> held) {
+		this.locks = locks;
+		this.timeout = timeout;
+		this.held = held;
+	}
+
+	/**
+	 * Starts an acquisition.
+	 * @param locks the distinct locks in key order
+	 * @param timeout the maximum total time to wait
+	 * @param held the leases that the caller holds
+	 * @return the leases. Cancelling the future ends the wait and releases the locks that
+	 * have been acquired
+	 */
+	public static CompletableFuture<LeaseGroup> start(List<DistributedLock> locks, Duration timeout, List<Lease> held) {
+		AsyncAcquisition acquisition = new AsyncAcquisition(locks, timeout, held);
+		acquisition.acquireNext(List.of());
+		return acquisition.result;
+	}
+
+	private void acquireNext(List<Lease> acquired) {
+		if (acquired.size() == this.locks.size()) {
+			finish(new DefaultLeaseGroup(acquired));
+			return;
+		}
+		DistributedLock lock = this.locks.get(acquired.size());
+		CompletableFuture<Optional<Lease>> attempt = tryAcquire(lock);
+		this.result.whenComplete((leases, failure) -> attempt.cancel(false));
+		attempt.whenComplete((lease, failure) -> {
+			if (failure == null && lease.isPresent()) {
+				acquireNext(Stream.concat(acquired.stream(), lease.stream()).toList());
+				return;
+			}
+			Throwable cause = (failure != null) ? failure : DefaultLeaseGroup.timeoutException(lock, this.timeout);
+			new DefaultLeaseGroup(acquired).releaseAsync()
+				.whenComplete((released, ex) -> this.result.completeExceptionally(cause));
+		});
+	}
+
+	private void finish(LeaseGroup leases) {
+		if (!leases.isValid()) {
+			// A lease was lost while waiting for a later lock, so start again.
+			leases.releaseAsync().whenComplete((released, ex) -> acquireNext(List.of()));
+		}
+		else if (!this.result.complete(leases)) {
+			leases.releaseAsync();
+		}
+	}
+
+	private CompletableFuture<Optional<Lease>> tryAcquire(DistributedLock lock) {
+		try {
+			Lease reentered = (lock instanceof DefaultDistributedLock defaultLock) ? reenter(defaultLock) : null;
+			return (reentered != null) ? CompletableFuture.completedFuture(Optional.of(reentered))
+					: lock.tryAcquireAsync(this.timeout.minusNanos(System.nanoTime() - this.startNanos));
+		}
+		catch (RuntimeException | Error ex) {
+			return CompletableFuture.failedFuture(ex);
+		}
+	}
+
+	/** Returns an additional handle if the caller already holds the lock. */
+	private @Nullable Lease reenter(DefaultDistributedLock lock) {
+		for (Lease candidate : this.held) {
+			if (candidate instanceof LeaseHandle handle && isOpenHandleOf(lock, handle)) {
+				handle.lease().definition.assertCovers(lock.definition());
+				handle.lease().assertHeld();
+				// Nested calls may be concurrent, so each one needs its own permit.
+				return lock.definition().isPermit() ? null : LeaseHandle.share(handle.lease());
+			}
+		}
+		return null;
+	}
+
+	private static boolean isOpenHandleOf(DefaultDistributedLock lock, LeaseHandle handle) {
+		boolean sameRegistry = handle.lease().session.threadLeases == lock.threadLeases();
+		return sameRegistry && handle.key().equals(lock.key()) && !handle.registration.closed;
+	}
+
+}

@@ -1,0 +1,53 @@
+package io.dlock.internal.core;
+
+import java.util.ArrayList;
+import java.util.List;
+
+import io.dlock.DistributedLock;
+import io.dlock.Lease;
+import io.dlock.LeaseGroup;
+
+/**
+ * Keeps locks held for work that is not bound to a thread, by opening additional
+ * {@link LeaseHandle handles}. Closed handles and the leases of other
+ * {@link io.dlock.LockRegistry} implementations are ignored.
+ */
+public final class RetainedLeases {
+
+	private RetainedLeases() {
+	}
+
+	/** Returns a new handle for each lease. The caller must release the group. */
+	public static LeaseGroup retain(List<Lease> leases) {
+		List<Lease> retained = new ArrayList<>();
+		for (Lease lease : leases) {
+			if (lease instanceof LeaseHandle handle && !handle.registration.closed) {
+				Lease additional = LeaseHandle.share(handle.lease());
+				if (additional != null) {
+					retained.add(additional);
+				}
+			}
+		}
+		return new DefaultLeaseGroup(retained);
+	}
+
+	/** Returns whether a lease of the group has been closed. It may also be lost. */
+	public static boolean isClosed(LeaseGroup group) {
+		return group.leases()
+			.stream()
+			.anyMatch((lease) -> lease instanceof LeaseHandle handle && handle.registration.closed);
+	}
+
+	/** Returns the leases that are not permits. */
+	public static List<Lease> withoutPermits(List<Lease> leases) {
+		return leases.stream()
+			.filter((lease) -> !(lease instanceof LeaseHandle handle && handle.lease().definition.isPermit()))
+			.toList();
+	}
+
+	/** Returns whether a transaction in which the lock is acquired should retain it. */
+	public static boolean isHeldUntilCommit(DistributedLock lock) {
+		return lock instanceof DefaultDistributedLock defaultLock && defaultLock.definition().options().untilCommit();
+	}
+
+}

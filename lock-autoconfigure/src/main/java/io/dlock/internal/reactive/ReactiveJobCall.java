@@ -1,0 +1,108 @@
+package io.dlock.internal.reactive;
+
+import java.lang.reflect.Method;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+import io.dlock.DistributedLock;
+import io.dlock.LeaseGroup;
+import io.dlock.LockKind;
+import io.dlock.LockTimeoutException;
+import io.dlock.internal.aop.ExecutionCoordinator.Claim;
+import io.dlock.internal.aop.ExecutionCoordinator.ScheduledExecution;
+import io.dlock.internal.aop.LockAttribute;
+import io.dlock.internal.aop.LockInterceptor;
+import io.dlock.internal.core.CallContext;
+import io.dlock.internal.core.DefaultLeaseGroup;
+import org.aopalliance.intercept.MethodInvocation;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import reactor.core.Disposable;
+import reactor.core.publisher.Flux;
+import reactor.util.context.ContextView;
+
+import org.springframework.aop.support.AopUtils;
+import org.springframework.core.CoroutinesUtils;
+import org.springframework.core.KotlinDetector;
+import org.springframework.util.ReflectionUtils;
+
+/**
+ * A call of a reactive job. Spring calls a {@code @Scheduled} method once and subscribes
+ * for each trigger, so the subscribing thread determines whether a call is scheduled. A
+ * call that is skipped completes empty.
+ */
+record ReactiveJobCall(LockInterceptor interceptor, LockAttribute job, MethodInvocation invocation,
+		ReactiveInvocation call) {
+
+	private static final Logger logger = LoggerFactory.getLogger(ReactiveJobCall.class);
+
+	/** Starts a job as Spring's scheduler would, without waiting for it. */
+	static void invokeAndSubscribe(LockAttribute job) {
+		Object bean = job.bean().get();
+		Method method = AopUtils.selectInvocableMethod(job.method(), bean.getClass());
+		ReflectionUtils.makeAccessible(method);
+		Object result = KotlinDetector.isSuspendingFunction(method)
+				? CoroutinesUtils.invokeSuspendingFunction(method, bean, new Object[1])
+				: ReflectionUtils.invokeMethod(method, bean);
+		subscribeInBackground(job, Flux.from(ReactiveInvocation.adapterFor(method).toPublisher(result)));
+	}
+
+	private static void subscribeInBackground(LockAttribute job, Flux<Object> execution) {
+		Disposable unused = execution.subscribe(null, (failure) -> logger.warn("{} failed", job, failure));
+	}
+
+	Flux<Object> toFlux() {
+		return Flux.deferContextual((context) -> {
+			String key = this.job.resolveKeys(this.invocation.getArguments()).get(0);
+			// Only a scheduled call blocks, on the scheduler's thread, for its claim.
+			Claim claim = isInJob(context) ? Claim.DIRECT : this.interceptor.claim(this.job, key, this.invocation);
+			ScheduledExecution execution = claim.execution();
+			if (execution != null) {
+				return runClaimed(execution, context);
+			}
+			return claim.isScheduled() ? Flux.empty() : runIfFree(key);
+		});
+	}
+
+	private static boolean isInJob(ContextView context) {
+		CallContext caller = SubscriberContext.call(context);
+		return caller != null && caller.job() != null;
+	}
+
+	/**
+	 * Even a stream ignores its subscriber's cancellation here. Spring cancels as soon as
+	 * the application context begins to close, which would defeat a graceful shutdown.
+	 */
+	private Flux<Object> runClaimed(ScheduledExecution execution, ContextView subscriberContext) {
+		Flux<Object> run = LockedSubscription.holding(new DefaultLeaseGroup(List.of(execution.lease())),
+				(enclosing, leases, context) -> toWork(enclosing, leases, execution, context));
+		if (!execution.hasFixedDelay()) {
+			return run;
+		}
+		// Spring would block its thread until the end, in order to measure the delay. The
+		// job's history enforces the delay anyway.
+		subscribeInBackground(this.job, run.contextWrite(subscriberContext));
+		return Flux.empty();
+	}
+
+	private Flux<Object> runIfFree(String key) {
+		List<DistributedLock> locks = this.interceptor.obtainLocks(this.job, List.of(key), LockKind.JOB);
+		AtomicBoolean acquired = new AtomicBoolean();
+		return LockedSubscription
+			.acquiring(locks, this.job.waitTimeout(), this.call.isStream(), (enclosing, leases, context) -> {
+				acquired.set(true);
+				return toWork(enclosing, leases, null, context);
+			})
+			.onErrorResume((failure) -> failure instanceof LockTimeoutException && !acquired.get(), (timeout) -> {
+				this.interceptor.logSkipped(this.job, key, "is held");
+				return Flux.empty();
+			});
+	}
+
+	private LockedWork<Object> toWork(CallContext enclosing, LeaseGroup leases, @Nullable ScheduledExecution execution,
+			ContextView context) {
+		return this.call.toWork(this.interceptor.createInvocation(this.job, enclosing, leases, execution), context);
+	}
+
+}

@@ -1,0 +1,87 @@
+package io.dlock.internal.reactive;
+
+import io.dlock.Lease;
+import io.dlock.LeaseGroup;
+import io.dlock.LockedCallable;
+import io.dlock.internal.core.CallContext;
+import io.dlock.internal.core.DefaultLeaseGroup;
+import io.dlock.internal.core.RetainedLeases;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
+import reactor.util.context.Context;
+import reactor.util.context.ContextView;
+
+import org.springframework.util.ClassUtils;
+
+/**
+ * dlock's entries in the Reactor context, which takes the place of the thread: it carries
+ * the {@link CallContext} that makes locks reentrant. Spring passes it on to coroutines.
+ */
+public final class SubscriberContext {
+
+	private static final boolean SPRING_TX_PRESENT = ClassUtils.isPresent(
+			"org.springframework.transaction.reactive.TransactionContext", SubscriberContext.class.getClassLoader());
+
+	/** The key of the transaction in which the innermost locks were acquired. */
+	private static final String CALLER_TRANSACTION = SubscriberContext.class.getName() + ".transaction";
+
+	private SubscriberContext() {
+	}
+
+	/** Returns the context for work that runs under the locks of a call. */
+	static Context forWork(ContextView subscriber, CallContext call, @Nullable TransactionLeases transaction) {
+		Context context = Context.of(subscriber).put(CallContext.class, call);
+		return (transaction != null) ? context.put(CALLER_TRANSACTION, transaction) : context;
+	}
+
+	/**
+	 * Returns the innermost call, unless it has ended. A context outlives its call in a
+	 * coroutine that the call has launched, for example.
+	 */
+	static @Nullable CallContext call(ContextView context) {
+		CallContext call = context.getOrDefault(CallContext.class, null);
+		return (call != null && !RetainedLeases.isClosed(call.leases())) ? call : null;
+	}
+
+	/** Returns the subscriber's transaction, if any. Must be called on subscription. */
+	static @Nullable TransactionLeases transaction(ContextView context) {
+		return SPRING_TX_PRESENT ? TransactionLeases.of(context) : null;
+	}
+
+	/** Lets a transaction that has begun inside the innermost call keep its locks. */
+	static void joinOwnTransaction(ContextView context, CallContext call) {
+		TransactionLeases transaction = transaction(context);
+		if (transaction != null && transaction != context.<Object>getOrDefault(CALLER_TRANSACTION, null)) {
+			transaction.hold(call.allLeases());
+		}
+	}
+
+	/** Returns a publisher that runs a callback on behalf of the subscriber's call. */
+	public static <T> Mono<T> fromCallable(LockedCallable<@Nullable T, ?> callback) {
+		return Mono.deferContextual((context) -> Mono.fromCallable(() -> {
+			CallContext call = context.getOrDefault(CallContext.class, null);
+			return (call != null) ? runOnBehalfOf(call, callback) : callback.call();
+		}));
+	}
+
+	/**
+	 * Runs a callback as if the current thread were inside the call. The thread does not
+	 * enter the call's permits, because any number of branches could then share one.
+	 * @throws io.dlock.LockLostException if a lock has been lost
+	 */
+	@SuppressWarnings("FutureReturnValueIgnored")
+	static <T, E extends Exception> T runOnBehalfOf(CallContext call, LockedCallable<T, E> callback) throws E {
+		// These handles keep a concurrent cancellation from leaving the thread with the
+		// last one, whose release would block it.
+		LeaseGroup retained = RetainedLeases.retain(call.allLeases());
+		try {
+			call.allLeases().forEach(Lease::assertHeld);
+			LeaseGroup locks = new DefaultLeaseGroup(RetainedLeases.withoutPermits(retained.leases()));
+			return call.run(() -> locks.call(callback));
+		}
+		finally {
+			retained.releaseAsync();
+		}
+	}
+
+}

@@ -1,0 +1,19 @@
+/**
+ * Runs Reactor pipelines and Kotlin coroutines under locks. No other internal package
+ * refers to Reactor, so applications that do not use it never load these classes.
+ * <p>
+ * To follow a call, read in this order:
+ * <ol>
+ * <li>{@link io.dlock.internal.reactive.ReactorAdvice} turns an annotated method into a
+ * publisher, with the help of {@link io.dlock.internal.reactive.ReactiveJobCall} for a
+ * job.
+ * <li>{@link io.dlock.internal.reactive.LockedSubscription} acquires the locks for one
+ * subscriber, decides what a cancellation does, and releases them.
+ * <li>{@link io.dlock.internal.reactive.TransactionLeases} keeps them until a reactive
+ * transaction completes.
+ * </ol>
+ */
+@NullMarked
+package io.dlock.internal.reactive;
+
+import org.jspecify.annotations.NullMarked;
