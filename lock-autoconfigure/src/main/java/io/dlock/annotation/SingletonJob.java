@@ -49,14 +49,20 @@ import org.springframework.core.annotation.AliasFor;
  * process pause or the deletion of the lock, another instance may already be running the
  * job.
  *
+ * <h2>Reactive methods</h2>
+ * <p>
+ * A job can return a {@code Mono}, a {@code Flux} or another deferred type that Spring
+ * can adapt, or be a Kotlin suspending function. It holds its lock until the work
+ * terminates, without occupying the scheduler's thread. A skipped call completes empty.
+ *
  * <h2>Restrictions</h2>
  * <p>
  * The lock is applied by a proxy, so self-invocation bypasses it. Startup fails if the
- * method is private, static, final or a Kotlin suspending function, if it has a
- * {@link io.dlock.Lease} or {@link io.dlock.LeaseGroup} parameter or a second lock
- * annotation, or if it returns a primitive other than {@code void} or a type whose work
- * continues after the call, such as {@code Mono}. A scheduled job cannot be
- * {@code @Retryable}: use {@link #maxRetries()} instead.
+ * method is private, static or final, if it has a {@link io.dlock.Lease} or
+ * {@link io.dlock.LeaseGroup} parameter or a second lock annotation, or if it returns a
+ * primitive other than {@code void} or any other type whose work continues after the
+ * call, such as {@code Stream}. A scheduled job cannot be {@code @Retryable}: use
+ * {@link #maxRetries()} instead.
  * <p>
  * Durations require a unit, as in {@code 30s}, {@code 5m} or {@code PT30S}. The name, the
  * key and durations support <code>${…}</code> placeholders. This annotation can be used

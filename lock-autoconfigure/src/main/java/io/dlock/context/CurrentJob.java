@@ -18,6 +18,9 @@ import io.dlock.internal.core.CallContext.JobAttempt;
  * threads, so pass the values to asynchronous work as arguments. In a unit test, supply
  * them with {@code TestLocks.runJob} from {@code dlock-spring-boot-test}.
  * <p>
+ * In Reactor operators and Kotlin coroutines, use this class inside
+ * {@link io.dlock.reactive.ReactiveLocks#fromCallable}.
+ * <p>
  * This class is thread-safe, and its methods perform no I/O.
  *
  * @since 0.1.0
@@ -57,6 +60,7 @@ public final class CurrentJob {
 		if (job == null) {
 			throw new IllegalStateException("No @SingletonJob method is running on this thread. Self-invocation"
 					+ " bypasses the proxy, so call the job from another bean. In a unit test, use TestLocks.runJob."
+					+ " In reactive code, use ReactiveLocks.fromCallable."
 					+ " The annotation has no effect if dlock.enabled is false");
 		}
 		return job;

@@ -26,6 +26,9 @@ import io.dlock.internal.core.CallContext;
  * releases the lock. Neither {@code lock()}, {@code acquire()} nor {@link Lease#call}
  * makes a lock visible here.
  * <p>
+ * In Reactor operators and Kotlin coroutines, use this class inside
+ * {@link io.dlock.reactive.ReactiveLocks#fromCallable}.
+ * <p>
  * This class is thread-safe, and its methods perform no I/O.
  *
  * @since 0.1.0
@@ -103,7 +106,8 @@ public final class CurrentLock {
 			throw new IllegalStateException("No annotated method or DistributedLock callback is running on this"
 					+ " thread. Self-invocation bypasses the proxy, so call the method from another bean. After lock(),"
 					+ " use currentLease(). To use a lock on another thread, pass its Lease. In a unit test, use"
-					+ " TestLocks.runJob. The annotations have no effect if dlock.enabled is false");
+					+ " TestLocks.runJob. In reactive code, use ReactiveLocks.fromCallable."
+					+ " The annotations have no effect if dlock.enabled is false");
 		}
 		return context;
 	}

@@ -109,6 +109,7 @@ class JavaSnippetTests {
 			import io.dlock.annotation.*;
 			import io.dlock.context.*;
 			import io.dlock.event.*;
+			import io.dlock.reactive.ReactiveLocks;
 			import io.dlock.test.TestLocks;
 			import jakarta.annotation.PostConstruct;
 			import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
@@ -140,6 +141,7 @@ class JavaSnippetTests {
 			import org.testcontainers.containers.GenericContainer;
 			import org.testcontainers.junit.jupiter.*;
 			import reactor.core.publisher.Mono;
+			import reactor.core.scheduler.Schedulers;
 			import static org.assertj.core.api.Assertions.*;
 			import static org.mockito.Mockito.*;
 

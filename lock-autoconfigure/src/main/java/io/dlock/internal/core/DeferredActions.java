@@ -22,7 +22,7 @@ final class DeferredActions {
 
 	/** Runs an operation under the lock, and then the actions. Calls may be nested. */
 	<T> T withLock(Supplier<T> operation) {
-		this.stateLock.lock();
+		lockState();
 		try {
 			return operation.get();
 		}
@@ -30,6 +30,11 @@ final class DeferredActions {
 			this.stateLock.unlock();
 			drain();
 		}
+	}
+
+	/** A separate method, so that BlockHound can allow this wait and nothing else. */
+	private void lockState() {
+		this.stateLock.lock();
 	}
 
 	/** Runs an action after the current operation, if any, and all earlier actions. */

@@ -201,7 +201,7 @@ public final class LockedSubscription<T> {
 		else if (!this.cancelled.isDone()) {
 			this.sink.error(failure);
 		}
-		else if (this.ended.isDone()) {
+		else if (this.ended.getNow(null) != null) {
 			// Reactor logs the failure of work that has outlived its subscriber.
 			Operators.onErrorDropped(failure, Context.of(this.sink.contextView()));
 		}
