@@ -12,6 +12,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Collectors;
 
+import io.dlock.DistributedLock;
+import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
@@ -126,8 +128,10 @@ class BlockHoundTests {
 
 		/** Proves that BlockHound works, and that the allow list does not hide a wait. */
 		private static void blockDeliberately(LockRegistry locks) {
-			locks.obtain("key").run(() -> {
-			});
+			DistributedLock lock = locks.obtain("key");
+			try (Lease holder = lock.tryAcquire().orElseThrow()) {
+				assertThat(lock.tryCall(Duration.ofMillis(500), lock::key)).isEmpty();
+			}
 		}
 
 		private static void record(BlockingMethod method) {
