@@ -99,6 +99,19 @@ class AdjacentVersionTests {
 	}
 
 	@Test
+	void membersAndSharedWaitersKeepTheirFormat() {
+		Instant now = Instant.parse("2026-12-22T02:00:01Z");
+		String lines = """
+				app:web-2:7 holds until 2026-12-22T02:00:10.000000Z
+				app:web-2:8 granted until 2026-12-22T02:00:09.000000Z
+				app:web-1:3 since 2026-12-22T02:00:00.500000Z until 2026-12-22T02:00:30.500000Z limit 2""";
+		LockSnapshot row = new LockSnapshot("shared:" + TOKEN, TOKEN, now.plusSeconds(9), false, lines, "", null);
+		LockState lock = new LockState("report", row);
+		assertThat(lock.describe(now).members()).containsExactly(HOLDER, new GrantId("report", "app:web-2", 8));
+		assertThat(lock.snapshot()).isEqualTo(row);
+	}
+
+	@Test
 	void rowFormatIsUnchanged() {
 		LockState lock = new LockState("report", row(HISTORY, ""));
 		assertThat(lock.snapshot()).isEqualTo(row(HISTORY, ""));
