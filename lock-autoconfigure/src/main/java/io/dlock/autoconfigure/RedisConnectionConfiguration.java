@@ -68,14 +68,15 @@ class RedisConnectionConfiguration {
 	ClientResources dlockClientResources(DlockProperties properties, ObjectProvider<DlockConnectionDetails> details,
 			ObjectProvider<RedisConnectionFactory> factories) {
 		ClientResources.Builder builder = ClientResources.builder()
-			.reconnectDelay(Delay.constant(Duration.ofMillis(200)));
+			.reconnectDelay(Delay.constant(Duration.ofMillis(200)))
+			.nettyCustomizer(new HandshakeTimeoutCustomizer());
 		if (!hasAddress(properties, details)
 				&& factories.getIfUnique() instanceof LettuceConnectionFactory application) {
 			ClientResources inherited = application.getClientResources();
 			if (inherited != null) {
 				builder.addressResolverGroup(inherited.addressResolverGroup())
 					.socketAddressResolver(inherited.socketAddressResolver())
-					.nettyCustomizer(inherited.nettyCustomizer());
+					.nettyCustomizer(new HandshakeTimeoutCustomizer(inherited.nettyCustomizer()));
 			}
 		}
 		return builder.build();

@@ -277,7 +277,7 @@ class RedisConnectionConfigurationTests {
 				assertThat(options(context).getConfiguredProtocolVersion()).isEqualTo(ProtocolVersion.RESP2);
 				assertThat(resources(context))
 					.returns(network.socketAddressResolver(), ClientResources::socketAddressResolver)
-					.returns(network.nettyCustomizer(), ClientResources::nettyCustomizer)
+					.hasFieldOrPropertyWithValue("nettyCustomizer.delegate", network.nettyCustomizer())
 					.doesNotReturn(network.eventExecutorGroup(), ClientResources::eventExecutorGroup);
 				assertThat(options(context).getDisconnectedBehavior()).isEqualTo(DisconnectedBehavior.REJECT_COMMANDS);
 			});
