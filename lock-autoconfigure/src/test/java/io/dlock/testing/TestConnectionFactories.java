@@ -63,6 +63,10 @@ public final class TestConnectionFactories {
 		return start(configuration, COMMAND_TIMEOUT, RESOURCES);
 	}
 
+	public static LettuceConnectionFactory to(RedisConfiguration configuration, Duration commandTimeout) {
+		return start(configuration, commandTimeout, RESOURCES);
+	}
+
 	private static LettuceConnectionFactory start(RedisConfiguration configuration, Duration commandTimeout,
 			ClientResources resources) {
 		ClientOptions options = ClientOptions.builder()

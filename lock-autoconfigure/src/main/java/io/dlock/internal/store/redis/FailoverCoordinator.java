@@ -21,8 +21,8 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * A {@link SentinelPoller} thread starts the move by calling
  * {@link #disconnectIfMasterReplaced()}. That wakes the thread of the
  * {@link RedisConnector}, which calls {@link #awaitMaster()} and connects. It calls
- * {@link #prepare} before the new connections are used, and {@link #complete} once the
- * holders have been told to renew their locks.
+ * {@link #watch} and {@link #prepare} before the new connections are used, and
+ * {@link #complete} once the holders have been told to renew their locks.
  */
 final class FailoverCoordinator {
 
@@ -81,11 +81,10 @@ final class FailoverCoordinator {
 	}
 
 	/**
-	 * Prepares new connections for use. After a failover, this waits until the master
-	 * accepts writes, replays the recent ones, and starts the grace period.
-	 * @param onNotReady receives the error of a master that has too few replicas
+	 * Abandons the given connections as soon as their master is replaced. This precedes
+	 * their first script, which hangs if a shutdown hook has paused that master.
 	 */
-	void prepare(MasterConfiguration selected, ConnectionSet connections, Consumer<Throwable> onNotReady) {
+	void watch(MasterConfiguration selected, ConnectionSet connections) {
 		Target former = this.target;
 		this.target = new Target(selected, connections);
 		disconnectIfMasterReplaced(); // The sentinels may have done so while connecting.
@@ -94,6 +93,14 @@ final class FailoverCoordinator {
 			logger.info("Following the Sentinel failover of {} to the master at {}", this.description,
 					selected.address());
 		}
+	}
+
+	/**
+	 * Prepares new connections for use. After a failover, this waits until the master
+	 * accepts writes, replays the recent ones, and starts the grace period.
+	 * @param onNotReady receives the error of a master that has too few replicas
+	 */
+	void prepare(ConnectionSet connections, Consumer<Throwable> onNotReady) {
 		if (this.phase == Phase.STARTING) {
 			awaitWritable(connections, onNotReady);
 			awaitEnd(new GracePeriod(GracePeriod.LENGTH), connections);

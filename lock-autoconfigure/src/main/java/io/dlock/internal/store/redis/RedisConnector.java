@@ -233,10 +233,13 @@ final class RedisConnector {
 	private Throwable serve(@Nullable MasterConfiguration master) {
 		this.lastConnectionStable = false;
 		try (ConnectionSet connections = openWithTimeout(master)) {
+			if (this.failover != null && master != null) {
+				this.failover.watch(master, connections);
+			}
 			LockKeys keys = this.settings.keys();
 			connections.subscribe(keys.channel(this.instanceId), keys.lock(this.instanceId));
-			if (this.failover != null && master != null) {
-				this.failover.prepare(master, connections, this::reportFailure);
+			if (this.failover != null) {
+				this.failover.prepare(connections, this::reportFailure);
 			}
 			long connectedAt = System.nanoTime();
 			giveRenewalsHeadStart(connections, connectedAt);

@@ -28,6 +28,7 @@ import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.awaitility.Awaitility.await;
 
 /**
@@ -371,6 +372,32 @@ class MasterSwitchTests extends RedisTestSupport {
 		assertThat(output).containsOnlyOnce("sentinels monitor the master");
 	}
 
+	@Test
+	@Tag("slow")
+	void metadataIsKeptHoweverLongMasterRejectsWrites() {
+		StoreClient client = connect("a");
+		client.tryAcquireWithMetadata("job", 1, 0, "running");
+		requireReplicas(1);
+		announceFailover(0, 1, 2);
+		await().during(MasterSelector.DEMOTION_TIME)
+			.until(() -> this.promoted.cli("PUBSUB", "CHANNELS").contains("dlock"));
+		assertThatIllegalStateException().isThrownBy(() -> client.releaseWithRetention("other", 2, LONG_TTL));
+		requireReplicas(0);
+		awaitGrant(client.store());
+		assertThat(client.describe("job").metadata().get("state")).endsWith("running");
+	}
+
+	@Test
+	@Tag("slow")
+	void reconnectToPausedFormerMasterDoesNotDelaySwitch() {
+		StoreClient client = StoreClient.start("a", sentinelStore(Duration.ofHours(1)));
+		this.server.cli("CLIENT", "PAUSE", "3600000", "WRITE");
+		this.server.cli("CLIENT", "KILL", "TYPE", "pubsub");
+		await().until(() -> this.server.cli("INFO", "clients").contains("blocked_clients:1"));
+		announceFailover(0, 1, 2);
+		awaitSwitch(client);
+	}
+
 	/** As after a failover and a failback that this sentinel learns of in one step. */
 	@Test
 	@Tag("slow")
@@ -413,9 +440,13 @@ class MasterSwitchTests extends RedisTestSupport {
 	}
 
 	private LockStore sentinelStore() {
+		return sentinelStore(TestConnectionFactories.COMMAND_TIMEOUT);
+	}
+
+	private LockStore sentinelStore(Duration commandTimeout) {
 		RedisSentinelConfiguration configuration = new RedisSentinelConfiguration().master("mymaster");
 		this.sentinels.forEach((sentinel) -> configuration.sentinel("127.0.0.1", sentinel.port()));
-		return store(closeAfterTest(TestConnectionFactories.to(configuration)));
+		return store(closeAfterTest(TestConnectionFactories.to(configuration, commandTimeout)));
 	}
 
 	/** Copies the current state of the lock to the new master. */
