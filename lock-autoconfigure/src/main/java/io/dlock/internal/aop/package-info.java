@@ -14,8 +14,9 @@
  * <li>{@link io.dlock.internal.aop.LockInterceptor} acquires the lock. For a scheduled
  * call, the {@link io.dlock.internal.aop.ExecutionCoordinator} decides whether this
  * instance runs the job.
- * <li>{@link io.dlock.internal.aop.LockedInvocation} invokes the method, interrupts it if
- * the lock is lost, and releases the lock when the work has completed.
+ * <li>{@link io.dlock.internal.aop.LockedInvocation} invokes the method as an
+ * {@link io.dlock.internal.core.InterruptibleCall}, and releases the lock when the work
+ * has completed.
  * </ol>
  * Workers are not intercepted. {@link io.dlock.internal.aop.WorkerSupervisor} starts a
  * thread for each of them, which acquires the lock and then invokes the method.

@@ -81,6 +81,15 @@ class CallbackTests extends TwoInstancesTestSupport {
 	}
 
 	@Test
+	void closingCurrentLockDoesNotReleaseLockEarly() {
+		this.lock.run(() -> {
+			CurrentLock.lease().close();
+			assertThat(isFreeElsewhere()).isFalse();
+		});
+		assertThat(isFreeElsewhere()).isTrue();
+	}
+
+	@Test
 	void callReleasesLockWithoutWaitingForFuture() {
 		CompletableFuture<String> future = new CompletableFuture<>();
 		assertThat(this.lock.call(() -> future)).isSameAs(future);
