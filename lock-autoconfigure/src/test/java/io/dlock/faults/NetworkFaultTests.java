@@ -33,7 +33,8 @@ class NetworkFaultTests {
 	private static final Duration LONG_TTL = Duration.ofMinutes(1);
 
 	/** A script call whose only arguments are a grant and a time. */
-	private static final Pattern RELEASE = Pattern.compile(".*\"dlock:\\{orders}:job\" \"[^\"]+:\\d+\" \"\\d+\"\\s*");
+	private static final Pattern RELEASE = Pattern
+		.compile(".*\"dlock:\\{orders}:members\" \"[^\"]+:\\d+\" \"\\d+\"\\s*");
 
 	@RegisterExtension
 	final TestApplications applications = new TestApplications(Duration.ofSeconds(3));

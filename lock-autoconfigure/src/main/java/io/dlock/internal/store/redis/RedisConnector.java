@@ -36,7 +36,10 @@ final class RedisConnector {
 	/** Caps the backoff for rejected credentials. The server may count failed logins. */
 	private static final Duration MAX_RETRY_INTERVAL = Duration.ofSeconds(30);
 
-	/** Lettuce waits forever if it cannot start a thread for the connection. */
+	/**
+	 * Added to the connect timeouts of an attempt, because Lettuce waits forever if it
+	 * cannot start a thread for the connection.
+	 */
 	private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(10);
 
 	/**
