@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
+import org.springframework.beans.factory.BeanCreationNotAllowedException;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -95,8 +96,13 @@ public final class DlockAutoConfiguration {
 		// The lifecycle depends on the registry, so it may not exist when the first lock
 		// is requested.
 		registry.setOnDemandStarter(() -> {
-			if (context.isActive()) {
-				requireLifecycle(lifecycle).openOnDemand();
+			try {
+				if (context.isActive()) {
+					requireLifecycle(lifecycle).openOnDemand();
+				}
+			}
+			catch (BeanCreationNotAllowedException ex) {
+				// Startup has failed, so the registry stays closed and says so.
 			}
 		});
 		return registry;

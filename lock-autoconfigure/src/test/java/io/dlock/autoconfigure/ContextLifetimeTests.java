@@ -41,6 +41,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
+import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.annotation.Value;
@@ -55,6 +56,7 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ApplicationListener;
+import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
@@ -66,6 +68,8 @@ import org.springframework.transaction.support.TransactionTemplate;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;
+import static org.mockito.BDDMockito.given;
+import static org.mockito.BDDMockito.willThrow;
 import static org.mockito.Mockito.mock;
 
 /**
@@ -115,9 +119,10 @@ class ContextLifetimeTests {
 		assertThat(this.journal.entries).containsExactlyInAnyOrderElementsOf(WAYS_OF_LOCKING);
 	}
 
-	@Test
-	void everyWayOfLockingWorksOnDestructionWithLazyInitialization() {
-		withCallers(runner(Store.MEMORY))
+	@ParameterizedTest
+	@EnumSource
+	void everyWayOfLockingWorksOnDestructionWithLazyInitialization(Store store) {
+		withCallers(runner(store))
 			.withInitializer(
 					(context) -> context.addBeanFactoryPostProcessor(new LazyInitializationBeanFactoryPostProcessor()))
 			.run((context) -> context.getBeansOfType(Caller.class));
@@ -180,6 +185,27 @@ class ContextLifetimeTests {
 		}).run((context) -> assertThat(context).getFailure().hasRootCauseMessage("Simulated failure"));
 		assertThat(this.journal.entries).containsExactly("init", "destroy");
 		await().untilAsserted(() -> assertThat(threads.names()).isEmpty());
+	}
+
+	@Test
+	void lockOnDestructionIsRejectedIfStartupFailedBeforeFirstLock() {
+		runner(Store.MEMORY).withBean(DisposableCaller.class).withBean("failing", Object.class, () -> {
+			throw new IllegalStateException("Simulated failure");
+		}).run((context) -> assertThat(context).hasFailed());
+		assertThat(this.journal.entries).containsExactly("LockRegistryClosedException");
+	}
+
+	/** A web server whose port is in use fails like this, after dlock has started. */
+	@Test
+	void lockOnDestructionIsRejectedIfLaterLifecycleFailedToStart() {
+		SmartLifecycle server = mock();
+		given(server.isAutoStartup()).willReturn(true);
+		given(server.getPhase()).willReturn(SmartLifecycle.DEFAULT_PHASE);
+		willThrow(new IllegalStateException("Simulated failure")).given(server).start();
+		runner(Store.MEMORY).withBean(DisposableCaller.class)
+			.withBean(SmartLifecycle.class, () -> server)
+			.run((context) -> assertThat(context).hasFailed());
+		assertThat(this.journal.entries).containsExactly("LockRegistryClosedException");
 	}
 
 	/**
@@ -431,6 +457,20 @@ class ContextLifetimeTests {
 		@PreDestroy
 		void destroy() {
 			this.locks.obtain("destroy").run(() -> this.journal.add("destroy"));
+		}
+
+	}
+
+	record DisposableCaller(LockRegistry locks, Journal journal) implements DisposableBean {
+
+		@Override
+		public void destroy() {
+			try {
+				this.locks.obtain("destroy").run(() -> this.journal.add("destroy"));
+			}
+			catch (RuntimeException ex) {
+				this.journal.add(ex.getClass().getSimpleName());
+			}
 		}
 
 	}
