@@ -14,7 +14,7 @@ import org.springframework.stereotype.Component;
 @Component
 class ReportJob {
 
-	@SingletonJob(key = "report", maxRetries = 3)
+	@SingletonJob(name = "report", maxRetries = 3)
 	@Scheduled(cron = "*/30 * * * * *")
 	void writeReport() throws InterruptedException {
 		TimeUnit.SECONDS.sleep(10);
