@@ -28,7 +28,7 @@ final class ContextEventDispatcher {
 	private final Queue<LockEvent> deferred = new ArrayDeque<>();
 
 	/** Guarded by this. */
-	private long discarded;
+	private boolean overflowLogged;
 
 	/** Whether the deferred events have been published. */
 	private volatile boolean started;
@@ -51,8 +51,12 @@ final class ContextEventDispatcher {
 		if (this.deferred.size() < MAX_DEFERRED_EVENTS) {
 			this.deferred.add(event);
 		}
-		else {
-			this.discarded++;
+		else if (!this.overflowLogged) {
+			this.overflowLogged = true;
+			logger.warn(
+					"More than {} lock events occurred while beans were being created, so further ones are"
+							+ " discarded. Move the work to an ApplicationRunner if listeners must receive all of them",
+					MAX_DEFERRED_EVENTS);
 		}
 		return true;
 	}
@@ -65,13 +69,6 @@ final class ContextEventDispatcher {
 		for (LockEvent event = nextOrStart(); event != null; event = nextOrStart()) {
 			publish(event);
 		}
-		long discarded = discarded();
-		if (discarded > 0) {
-			logger.warn(
-					"{} lock events were discarded because more than {} occurred while beans were being created."
-							+ " Move the work to an ApplicationRunner if listeners must receive all of them",
-					discarded, MAX_DEFERRED_EVENTS);
-		}
 	}
 
 	private synchronized @Nullable LockEvent nextOrStart() {
@@ -80,10 +77,6 @@ final class ContextEventDispatcher {
 			this.started = true;
 		}
 		return next;
-	}
-
-	private synchronized long discarded() {
-		return this.discarded;
 	}
 
 	private void publish(LockEvent event) {

@@ -278,7 +278,7 @@ class ContextLifetimeTests {
 		}
 		dispatcher.start();
 		assertThat(this.journal.entries).hasSize(ContextEventDispatcher.MAX_DEFERRED_EVENTS);
-		assertThat(output).contains("3 lock events were discarded");
+		assertThat(output).containsOnlyOnce("further ones are discarded");
 	}
 
 	@Test

@@ -18,7 +18,7 @@ import com.zaxxer.hikari.util.Credentials;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.LeaseSettings;
 import io.dlock.internal.store.jdbc.JdbcLockStore;
-import io.dlock.internal.store.jdbc.JdbcStoreSettings;
+import io.dlock.internal.store.jdbc.JdbcStoreFixture;
 import io.dlock.testing.DatabaseServer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -55,8 +55,7 @@ class ManagedDatabaseTests {
 
 	private void startLocks(HikariDataSource pool) {
 		this.locks = new DefaultLockRegistry(
-				new JdbcLockStore(new JdbcStoreSettings(new UnpooledDataSource(pool), "dlock_locks", "dlock_fence",
-						Duration.ofMillis(500))),
+				new JdbcLockStore(JdbcStoreFixture.settings(new UnpooledDataSource(pool), Duration.ofMillis(500))),
 				new LeaseSettings("shop", Duration.ofSeconds(30), Duration.ofSeconds(1)), List.of());
 		this.locks.start();
 		awaitLock();

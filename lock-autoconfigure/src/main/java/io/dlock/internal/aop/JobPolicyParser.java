@@ -1,7 +1,7 @@
 package io.dlock.internal.aop;
 
 import java.time.Duration;
-import java.util.function.UnaryOperator;
+import java.util.function.BinaryOperator;
 
 import io.dlock.annotation.SingletonJob;
 import org.jspecify.annotations.Nullable;
@@ -16,9 +16,10 @@ final class JobPolicyParser {
 
 	private static final Duration MAX_RETRY_DELAY = Duration.ofDays(365);
 
-	private final UnaryOperator<String> placeholderResolver;
+	/** Resolves the placeholders in an attribute, given its name and its value. */
+	private final BinaryOperator<String> placeholderResolver;
 
-	JobPolicyParser(UnaryOperator<String> placeholderResolver) {
+	JobPolicyParser(BinaryOperator<String> placeholderResolver) {
 		this.placeholderResolver = placeholderResolver;
 	}
 
@@ -37,7 +38,7 @@ final class JobPolicyParser {
 
 	private int parseMaxRetries(SingletonJob job) {
 		Assert.state(job.maxRetries() >= 0, () -> "maxRetries must be 0 or more, but was " + job.maxRetries());
-		String value = resolve("maxRetriesString", job.maxRetriesString());
+		String value = this.placeholderResolver.apply("maxRetriesString", job.maxRetriesString()).strip();
 		if (value.isEmpty()) {
 			return job.maxRetries();
 		}
@@ -53,7 +54,7 @@ final class JobPolicyParser {
 	}
 
 	private @Nullable Duration parseRetryDelay(SingletonJob job) {
-		String value = resolve("retryDelay", job.retryDelay());
+		String value = this.placeholderResolver.apply("retryDelay", job.retryDelay()).strip();
 		if (value.isEmpty()) {
 			return null;
 		}
@@ -67,15 +68,6 @@ final class JobPolicyParser {
 		}
 		catch (IllegalArgumentException ex) {
 			throw new IllegalStateException(message, ex);
-		}
-	}
-
-	private String resolve(String attribute, String value) {
-		try {
-			return this.placeholderResolver.apply(value).strip();
-		}
-		catch (IllegalArgumentException ex) {
-			throw new IllegalStateException("%s could not be resolved: %s".formatted(attribute, ex.getMessage()), ex);
 		}
 	}
 

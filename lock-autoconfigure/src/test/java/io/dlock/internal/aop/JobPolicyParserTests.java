@@ -59,8 +59,8 @@ class JobPolicyParserTests {
 	}
 
 	@ParameterizedTest
-	@CsvSource({ "maxRetriesString, -1", "maxRetriesString, many", "maxRetriesString, ${missing}", "retryDelay, 10",
-			"retryDelay, -1s", "retryDelay, soon", "retryDelay, 366d", "retryDelay, ${missing}" })
+	@CsvSource({ "maxRetriesString, -1", "maxRetriesString, many", "retryDelay, 10", "retryDelay, -1s",
+			"retryDelay, soon", "retryDelay, 366d" })
 	void parseWhenValueIsInvalidNamesAttribute(String attribute, String value) {
 		assertThatIllegalStateException().isThrownBy(() -> parse(Map.of("maxRetries", 1, attribute, value)))
 			.withMessageStartingWith(attribute)
@@ -69,7 +69,8 @@ class JobPolicyParserTests {
 
 	private JobPolicy parse(Map<String, ?> attributes) {
 		SingletonJob job = MergedAnnotation.of(SingletonJob.class, attributes).synthesize();
-		return new JobPolicyParser(this.environment::resolveRequiredPlaceholders).parse(job);
+		return new JobPolicyParser((attribute, value) -> this.environment.resolveRequiredPlaceholders(value))
+			.parse(job);
 	}
 
 }

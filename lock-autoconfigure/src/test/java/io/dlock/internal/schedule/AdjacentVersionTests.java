@@ -24,7 +24,7 @@ import io.dlock.internal.store.LockStore.ReleaseRequest;
 import io.dlock.internal.store.StoreClient;
 import io.dlock.internal.store.jdbc.JdbcFence;
 import io.dlock.internal.store.jdbc.JdbcLockStore;
-import io.dlock.internal.store.jdbc.JdbcStoreSettings;
+import io.dlock.internal.store.jdbc.JdbcStoreFixture;
 import io.dlock.internal.store.redis.RedisLockStore;
 import io.dlock.internal.store.redis.RedisStoreSettings;
 import io.dlock.testing.RedisDocumentation;
@@ -143,8 +143,7 @@ class AdjacentVersionTests {
 				REPORT_ID, TOKEN);
 		sql.update("INSERT INTO dlock_fence (id, token, version) VALUES (?, ?, 5)", REPORT_ID, TOKEN);
 
-		JdbcLockStore store = new JdbcLockStore(
-				new JdbcStoreSettings(database, "dlock_locks", "dlock_fence", Duration.ofSeconds(5)));
+		JdbcLockStore store = new JdbcLockStore(JdbcStoreFixture.settings(database, Duration.ofSeconds(5)));
 		try (StoreClient next = StoreClient.start("app:web-1", store);
 				Connection connection = database.getConnection()) {
 			assertThat(next.tryAcquire("report", 1, Duration.ofMinutes(1)))

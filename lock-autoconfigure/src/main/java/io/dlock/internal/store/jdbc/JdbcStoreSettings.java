@@ -17,17 +17,4 @@ import javax.sql.DataSource;
  */
 public record JdbcStoreSettings(DataSource dataSource, String table, String fenceTable, Duration timeout,
 		SchemaInitializationMode initializeSchema, Duration connectionLifetime) {
-
-	/**
-	 * Creates settings with which missing tables are always created, and the connection
-	 * is replaced every 10 minutes.
-	 * @param dataSource opens a new connection on each call
-	 * @param table the name of the lock table
-	 * @param fenceTable the name of the fence table
-	 * @param timeout how long the database may take to respond
-	 */
-	public JdbcStoreSettings(DataSource dataSource, String table, String fenceTable, Duration timeout) {
-		this(dataSource, table, fenceTable, timeout, SchemaInitializationMode.ALWAYS, Duration.ofMinutes(10));
-	}
-
 }

@@ -42,7 +42,7 @@ class JdbcConnectionTests {
 	private final StoreListener listener = mock(StoreListener.class);
 
 	private static JdbcLockStore store(DataSource dataSource, Duration timeout) {
-		return new JdbcLockStore(new JdbcStoreSettings(dataSource, "dlock_locks", "dlock_fence", timeout));
+		return new JdbcLockStore(JdbcStoreFixture.settings(dataSource, timeout));
 	}
 
 	/** The database logs each rejected login. */

@@ -69,7 +69,13 @@ public final class JdbcStoreFixture implements StoreFixture, AutoCloseable {
 			}
 
 		};
-		return new JdbcLockStore(new JdbcStoreSettings(counted, "dlock_locks", "dlock_fence", timeout));
+		return new JdbcLockStore(settings(counted, timeout));
+	}
+
+	/** Returns the default settings, with which missing tables are created. */
+	public static JdbcStoreSettings settings(DataSource dataSource, Duration timeout) {
+		return new JdbcStoreSettings(dataSource, "dlock_locks", "dlock_fence", timeout, SchemaInitializationMode.ALWAYS,
+				Duration.ofMinutes(10));
 	}
 
 	/** Simulates the passage of time by moving all timestamps in the table back. */
