@@ -6,7 +6,7 @@ import io.dlock.internal.actuate.DashboardEndpointWebExtension;
 import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.actuate.DlockEndpointJmxExtension;
 import io.dlock.internal.aop.WorkerSupervisor;
-import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.reactive.ReactiveDashboardEndpointWebExtension;
 import io.dlock.internal.schedule.JobOperations;
 
@@ -34,14 +34,14 @@ import org.springframework.core.env.Environment;
 @AutoConfiguration(after = DlockAutoConfiguration.class)
 @ConditionalOnClass(ConditionalOnAvailableEndpoint.class)
 @ConditionalOnAvailableEndpoint(DlockEndpoint.class)
-@ConditionalOnBean(DefaultLockRegistry.class)
+@ConditionalOnBean(InternalRegistry.class)
 @Conditional(OnDlockEnabledCondition.class)
 public final class DlockEndpointAutoConfiguration {
 
 	@Bean
 	@ConditionalOnMissingBean
 	DlockEndpoint dlockEndpoint(ObjectProvider<LockRegistry> registry, JobOperations jobs, WorkerSupervisor workers) {
-		return new DlockEndpoint(() -> (DefaultLockRegistry) RegistryLifecycle.unwrap(registry.getObject()), jobs,
+		return new DlockEndpoint(() -> (InternalRegistry) RegistryLifecycle.unwrap(registry.getObject()), jobs,
 				workers);
 	}
 

@@ -9,8 +9,8 @@ import io.dlock.LockRegistry;
 import io.dlock.LossReason;
 import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
 import io.dlock.internal.aop.LockAttribute;
-import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.HeldLease;
+import io.dlock.internal.core.InternalRegistry;
+import io.dlock.internal.core.LeaseControl;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockConfigurationExtractor;
 import net.javacrumbs.shedlock.core.LockProvider;
@@ -49,7 +49,7 @@ public final class DlockShedLockAutoConfiguration {
 	 */
 	@Bean
 	@Lazy(false) // ShedLock's first lookup may come from a destruction callback.
-	@ConditionalOnBean(DefaultLockRegistry.class)
+	@ConditionalOnBean(InternalRegistry.class)
 	@ConditionalOnMissingBean
 	LockProvider dlockLockProvider(LockRegistry locks) {
 		return (lock) -> registry(locks)
@@ -65,14 +65,14 @@ public final class DlockShedLockAutoConfiguration {
 	private static SimpleLock toSimpleLock(Lease lease) {
 		lease.onLost((reason) -> {
 			if (reason == LossReason.MAX_HOLD_EXCEEDED) {
-				HeldLease.releaseForAllHandles(lease);
+				LeaseControl.of(lease).releaseForAllHandles();
 			}
 		});
 		return lease::close;
 	}
 
-	private static DefaultLockRegistry registry(LockRegistry locks) {
-		if (RegistryLifecycle.unwrap(locks) instanceof DefaultLockRegistry registry) {
+	private static InternalRegistry registry(LockRegistry locks) {
+		if (RegistryLifecycle.unwrap(locks) instanceof InternalRegistry registry) {
 			return registry;
 		}
 		throw new IllegalStateException("ShedLock requires dlock's own LockRegistry, but that bean has been replaced."

@@ -15,7 +15,7 @@ import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockListeningEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
-import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.InspectableRegistry;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -119,7 +119,7 @@ final class StartupHints {
 	@EventListener
 	void onReady(ApplicationReadyEvent event) {
 		if (event.getApplicationContext() != this.context || !(RegistryLifecycle
-			.unwrap(this.context.getBean(LockRegistry.class)) instanceof DefaultLockRegistry registry)) {
+			.unwrap(this.context.getBean(LockRegistry.class)) instanceof InspectableRegistry registry)) {
 			return;
 		}
 		boolean candidate = registry.hasLeaderships() || !this.properties.leaderElection().keys().isEmpty();

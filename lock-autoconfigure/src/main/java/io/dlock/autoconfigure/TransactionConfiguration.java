@@ -3,7 +3,7 @@ package io.dlock.autoconfigure;
 import java.util.List;
 import java.util.function.BiConsumer;
 
-import io.dlock.internal.core.HeldLease;
+import io.dlock.internal.core.TransactionalLease;
 import io.dlock.internal.transaction.LoadedEntitiesWarning;
 import io.dlock.internal.transaction.SpringTransactionBinding;
 import io.dlock.internal.transaction.TransactionFence;
@@ -45,7 +45,7 @@ class TransactionConfiguration {
 		return (fences != null) ? fences.all() : List.of();
 	}
 
-	private static BiConsumer<HeldLease, String> leaseUseListener() {
+	private static BiConsumer<TransactionalLease, String> leaseUseListener() {
 		boolean hibernatePresent = ClassUtils.isPresent("org.hibernate.Session", null)
 				&& ClassUtils.isPresent("org.springframework.orm.jpa.EntityManagerHolder", null);
 		if (hibernatePresent) {

@@ -7,7 +7,7 @@ import java.util.function.Supplier;
 import io.dlock.LockException;
 import io.dlock.LockHolder;
 import io.dlock.internal.aop.WorkerSupervisor;
-import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.schedule.JobCancellation;
 import io.dlock.internal.schedule.JobOperations;
 import io.dlock.internal.schedule.JobStatus;
@@ -44,7 +44,7 @@ public class DlockEndpoint {
 
 	private static final Logger logger = LoggerFactory.getLogger(DlockEndpoint.class);
 
-	private final Supplier<DefaultLockRegistry> registry;
+	private final Supplier<InternalRegistry> registry;
 
 	private final JobOperations jobs;
 
@@ -56,7 +56,7 @@ public class DlockEndpoint {
 	 * @param jobs the jobs of the application context
 	 * @param workers the workers of the application context
 	 */
-	public DlockEndpoint(Supplier<DefaultLockRegistry> registry, JobOperations jobs, WorkerSupervisor workers) {
+	public DlockEndpoint(Supplier<InternalRegistry> registry, JobOperations jobs, WorkerSupervisor workers) {
 		this.registry = registry;
 		this.jobs = jobs;
 		this.workers = workers;
@@ -99,7 +99,7 @@ public class DlockEndpoint {
 	 * @return the revoked lease
 	 */
 	public LockReleaseDescriptor forceReleaseLock(String key, String user) {
-		DefaultLockRegistry registry = this.registry.get();
+		InternalRegistry registry = this.registry.get();
 		LockStatus lock = registry.describe(key);
 		LockHolder holder = requireHolder(key, lock);
 		Assert.state(holder.acquiredAt() != null,

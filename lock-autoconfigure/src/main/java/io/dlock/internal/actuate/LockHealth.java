@@ -3,7 +3,7 @@ package io.dlock.internal.actuate;
 import java.time.Instant;
 import java.util.Map;
 
-import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.InspectableRegistry;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +21,7 @@ public record LockHealth(String status, Map<String, ?> details) {
 	 * @return {@code OUT_OF_SERVICE} until the store has responded once, and then
 	 * {@code UP} or {@code DOWN}
 	 */
-	public static LockHealth of(@Nullable DefaultLockRegistry registry) {
+	public static LockHealth of(@Nullable InspectableRegistry registry) {
 		if (registry == null) {
 			return new LockHealth("UNKNOWN", Map.of());
 		}

@@ -15,7 +15,7 @@ import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockListeningEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
-import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.InspectableRegistry;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -72,7 +72,7 @@ public final class LockMetrics implements ApplicationListener<LockEvent>, Ordere
 	}
 
 	private boolean isStoreAvailable() {
-		if (this.lockRegistry.get() instanceof DefaultLockRegistry registry) {
+		if (this.lockRegistry.get() instanceof InspectableRegistry registry) {
 			return registry.isAvailable();
 		}
 		// A custom registry does not report outages.

@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 import io.dlock.LockHolder;
 import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonWorker;
-import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.InspectableRegistry;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -187,7 +187,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 	}
 
 	/** Reads the cluster-wide status of all workers from the store. */
-	public List<WorkerStatus> describe(DefaultLockRegistry registry) {
+	public List<WorkerStatus> describe(InspectableRegistry registry) {
 		// Send all requests before waiting for the first response.
 		List<CompletableFuture<WorkerStatus>> statuses = this.workers.obtain()
 			.stream()
@@ -196,7 +196,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 		return statuses.stream().map(CompletableFuture::join).toList();
 	}
 
-	private static CompletableFuture<WorkerStatus> describeAsync(Worker worker, DefaultLockRegistry registry) {
+	private static CompletableFuture<WorkerStatus> describeAsync(Worker worker, InspectableRegistry registry) {
 		String name = worker.attribute().name();
 		return registry.describeAsync(worker.key())
 			.thenApply((lock) -> new WorkerStatus(name, worker.key(), lock.holder(),

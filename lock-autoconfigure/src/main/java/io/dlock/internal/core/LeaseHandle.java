@@ -11,6 +11,7 @@ import java.util.function.Consumer;
 import io.dlock.Lease;
 import io.dlock.LockedCallable;
 import io.dlock.LossReason;
+import io.dlock.internal.store.LockStore.Metadata;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * If the last handle is garbage collected without being closed, the leak is logged. The
  * lock stays held, because the work under it may still be running.
  */
-final class LeaseHandle implements Lease {
+final class LeaseHandle implements Lease, LeaseControl {
 
 	private static final Logger logger = LoggerFactory.getLogger(LeaseHandle.class);
 
@@ -142,6 +143,31 @@ final class LeaseHandle implements Lease {
 	@Override
 	public void reportStaleToken(long greaterToken) {
 		this.lease.reportStaleToken(greaterToken);
+	}
+
+	@Override
+	public void detachFromThread() {
+		this.registration.threadId = Registration.ANY_THREAD;
+	}
+
+	@Override
+	public void displayOwnerAs(String name) {
+		this.lease.displayOwnerAs(name);
+	}
+
+	@Override
+	public void skipMinHold() {
+		this.lease.skipMinHold();
+	}
+
+	@Override
+	public void writeOnRelease(Metadata metadata) {
+		this.lease.writeOnRelease(metadata);
+	}
+
+	@Override
+	public void releaseForAllHandles() {
+		this.lease.release();
 	}
 
 	@Override

@@ -239,7 +239,7 @@ final class OutageTracker {
 			.plus(this.session.maxReconnectBackoff());
 	}
 
-	/** See {@link DefaultLockRegistry#reconnectWindow}. */
+	/** See {@link InternalRegistry#reconnectWindow}. */
 	Duration reconnectWindow(String key, Duration longestOutage) {
 		long attemptNanos = TIMEOUTS_TO_RECONNECT * this.session.settings.commandTimeout().toNanos();
 		// The outage is read first, because its recovery is recorded before its removal.

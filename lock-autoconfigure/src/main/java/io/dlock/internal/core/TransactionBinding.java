@@ -18,7 +18,7 @@ public interface TransactionBinding {
 	 * lock is acquired.
 	 * @param threadLeases supplies the leases that the current thread has entered
 	 */
-	void setThreadLeases(Supplier<? extends Collection<HeldLease>> threadLeases);
+	void setThreadLeases(Supplier<? extends Collection<TransactionalLease>> threadLeases);
 
 	/**
 	 * Returns whether the thread may hold transactional resources that others wait for.
@@ -27,10 +27,10 @@ public interface TransactionBinding {
 	boolean isActive();
 
 	/** Returns the leases that are bound to the thread's transactions. */
-	List<HeldLease> boundLeases();
+	List<TransactionalLease> boundLeases();
 
 	/** Returns whether there is a transaction to which the lease is not yet bound. */
-	boolean canBind(HeldLease lease);
+	boolean canBind(TransactionalLease lease);
 
 	/**
 	 * Binds a lease to the current transaction.
@@ -38,6 +38,6 @@ public interface TransactionBinding {
 	 * @param handle the handle to close when the transaction completes
 	 * @throws io.dlock.LockLostException if a later holder has already committed
 	 */
-	void bind(HeldLease lease, Lease handle);
+	void bind(TransactionalLease lease, Lease handle);
 
 }

@@ -11,7 +11,7 @@ import io.dlock.internal.aop.ExecutionCoordinator.ScheduledExecution;
 import io.dlock.internal.aop.JobExecution;
 import io.dlock.internal.aop.JobExecution.State;
 import io.dlock.internal.aop.LockAttribute;
-import io.dlock.internal.core.HeldLease;
+import io.dlock.internal.core.LeaseControl;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -96,7 +96,7 @@ record ClaimedExecution(JobStateRepository repository, LockAttribute job, JobTas
 		JobHistory updated = this.history.withLatest(ended);
 		updated = succeeded ? updated.withFinalToken() : updated.withEndToken();
 		this.repository.recordEnd(this.job, updated);
-		HeldLease.setReleaseMetadata(this.lease, JobMetadata.history(this.job, updated));
+		LeaseControl.of(this.lease).writeOnRelease(JobMetadata.history(this.job, updated));
 		if (!succeeded) {
 			this.repository.completeCancellation(this.job, this.lease.key(), ended);
 		}

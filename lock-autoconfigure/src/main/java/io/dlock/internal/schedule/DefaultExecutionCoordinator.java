@@ -17,7 +17,7 @@ import io.dlock.LockRegistryClosedException;
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.internal.aop.ExecutionCoordinator;
 import io.dlock.internal.aop.LockAttribute;
-import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.schedule.JobOutcomes.PendingOutcome;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -182,7 +182,7 @@ public final class DefaultExecutionCoordinator implements ExecutionCoordinator {
 			ScheduledInvocation invocation, NextExecution next, long readAtNanos) {
 		LockAttribute job = snapshot.job();
 		JobTask task = invocation.task();
-		DefaultLockRegistry registry = this.repository.registry();
+		InternalRegistry registry = this.repository.registry();
 		String detail = invocation.isManual() ? "Started by " + invocation.user() : "";
 		// The compare-and-set: the proposed history carries the token that was read. If
 		// another instance has claimed an execution since then, the stored token is

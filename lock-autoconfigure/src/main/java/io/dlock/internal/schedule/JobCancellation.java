@@ -7,7 +7,7 @@ import java.util.Map;
 import io.dlock.LockHolder;
 import io.dlock.internal.aop.JobExecution;
 import io.dlock.internal.aop.LockAttribute;
-import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.Metadata;
@@ -30,7 +30,7 @@ public final class JobCancellation {
 	 * and application code can use the same key.
 	 * @return whether there was an execution to cancel
 	 */
-	static boolean cancel(DefaultLockRegistry registry, LockAttribute job, String user) {
+	static boolean cancel(InternalRegistry registry, LockAttribute job, String user) {
 		String key = JobStateRepository.requireKey(job);
 		boolean cancelled = false;
 		// The execution can end, or its retry can start, between the read and the write.

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 import io.dlock.LockHolder;
 import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
 import io.dlock.internal.aop.LockAttribute;
-import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.store.LockStore.LockStatus;
 import org.jspecify.annotations.Nullable;
 
@@ -282,7 +282,7 @@ public final class JobOperations {
 		if (job == null || tasks == null) {
 			return Optional.empty();
 		}
-		DefaultLockRegistry registry = this.repository.registry();
+		InternalRegistry registry = this.repository.registry();
 		// The job's own recurring schedule is the best source of its scheduler.
 		JobTask task = Collections.max(tasks, Comparator.comparing(JobTask::isJob).thenComparing(JobTask::isRecurring));
 		if (!task.startManually(job, user).join()) {

@@ -16,7 +16,7 @@ import io.dlock.LockRegistry;
 import io.dlock.internal.aop.JobExecution;
 import io.dlock.internal.aop.JobExecution.State;
 import io.dlock.internal.aop.LockAttribute;
-import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.Metadata;
 import org.slf4j.Logger;
@@ -60,11 +60,11 @@ final class JobStateRepository {
 
 	/** Returns whether the registry supports metadata, which a custom one does not. */
 	boolean isSupported() {
-		return this.registry.get() instanceof DefaultLockRegistry;
+		return this.registry.get() instanceof InternalRegistry;
 	}
 
-	DefaultLockRegistry registry() {
-		return (DefaultLockRegistry) this.registry.get();
+	InternalRegistry registry() {
+		return (InternalRegistry) this.registry.get();
 	}
 
 	static String requireKey(LockAttribute job) {
@@ -86,7 +86,7 @@ final class JobStateRepository {
 		Instant loggedAt = Objects.requireNonNullElse(JobMetadata.readTimestamp(lock, JobMetadata.lastLoggedName(job)),
 				Instant.EPOCH);
 		this.lastLogged.merge(job.id(), loggedAt.toEpochMilli(), Math::max);
-		DefaultLockRegistry registry = registry();
+		InternalRegistry registry = registry();
 		String key = requireKey(job);
 		Function<Duration, Duration> reconnectWindow = (age) -> registry.reconnectWindow(key, age);
 		JobOutcomes outcomes = outcomes(job);

@@ -7,7 +7,7 @@ import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 
-import io.dlock.internal.core.HeldLease;
+import io.dlock.internal.core.TransactionalLease;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,7 +21,7 @@ import org.springframework.util.ClassUtils;
  * the transaction may overwrite the changes of the previous holder. This class is
  * thread-safe.
  */
-public final class LoadedEntitiesWarning implements BiConsumer<HeldLease, String> {
+public final class LoadedEntitiesWarning implements BiConsumer<TransactionalLease, String> {
 
 	private static final Logger logger = LoggerFactory.getLogger(LoadedEntitiesWarning.class);
 
@@ -31,10 +31,11 @@ public final class LoadedEntitiesWarning implements BiConsumer<HeldLease, String
 	 * The entity manager factories that have been inspected for each lease. Only the
 	 * first inspection counts, because later entities were loaded under the lock.
 	 */
-	private final Map<HeldLease, Set<Object>> inspectedFactories = Collections.synchronizedMap(new WeakHashMap<>());
+	private final Map<TransactionalLease, Set<Object>> inspectedFactories = Collections
+		.synchronizedMap(new WeakHashMap<>());
 
 	@Override
-	public void accept(HeldLease lease, String transactionName) {
+	public void accept(TransactionalLease lease, String transactionName) {
 		Set<Object> inspected = this.inspectedFactories.computeIfAbsent(lease, (key) -> ConcurrentHashMap.newKeySet());
 		TransactionSynchronizationManager.getResourceMap().forEach((factory, resource) -> {
 			if (resource instanceof EntityManagerHolder holder && inspected.add(factory)
@@ -44,7 +45,7 @@ public final class LoadedEntitiesWarning implements BiConsumer<HeldLease, String
 		});
 	}
 
-	private void warnOnce(HeldLease lease, String transactionName) {
+	private void warnOnce(TransactionalLease lease, String transactionName) {
 		if (this.reportedTransactions.add(transactionName)) {
 			logger.warn(
 					"Transaction '{}' ran under lock '{}' with entities that were loaded before the lock was"

@@ -21,8 +21,8 @@ import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLeaseGroup;
-import io.dlock.internal.core.HeldLease;
 import io.dlock.internal.core.TransactionBinding;
+import io.dlock.internal.core.TransactionalLease;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.transaction.ConfigurableTransactionManager;
@@ -50,7 +50,7 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 
 	private final Duration releaseTimeout;
 
-	private final BiConsumer<HeldLease, String> leaseUseListener;
+	private final BiConsumer<TransactionalLease, String> leaseUseListener;
 
 	private final Set<String> excludedTransactionNames = ConcurrentHashMap.newKeySet();
 
@@ -61,7 +61,7 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 	private final ThreadLocal<List<TransactionState>> transactions = ThreadLocal.withInitial(CopyOnWriteArrayList::new);
 
 	/** Supplies the leases under which the current thread is running. */
-	private volatile Supplier<? extends Collection<HeldLease>> threadLeases = List::of;
+	private volatile Supplier<? extends Collection<TransactionalLease>> threadLeases = List::of;
 
 	/**
 	 * Creates a binding.
@@ -72,7 +72,7 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 	 * be empty, when a transaction starts to run under a lease
 	 */
 	public SpringTransactionBinding(Supplier<List<TransactionFence>> fences, Duration releaseTimeout,
-			BiConsumer<HeldLease, String> leaseUseListener) {
+			BiConsumer<TransactionalLease, String> leaseUseListener) {
 		this.fences = fences;
 		this.releaseTimeout = releaseTimeout;
 		this.leaseUseListener = leaseUseListener;
@@ -112,7 +112,7 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 	}
 
 	@Override
-	public List<HeldLease> boundLeases() {
+	public List<TransactionalLease> boundLeases() {
 		return this.transactions.get()
 			.stream()
 			.filter((state) -> state.phase != Phase.COMPLETED)
@@ -121,7 +121,7 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 	}
 
 	@Override
-	public boolean canBind(HeldLease lease) {
+	public boolean canBind(TransactionalLease lease) {
 		if (!TransactionSynchronizationManager.isActualTransactionActive()
 				|| !TransactionSynchronizationManager.isSynchronizationActive()) {
 			return false;
@@ -135,7 +135,7 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 	}
 
 	@Override
-	public void bind(HeldLease lease, Lease handle) {
+	public void bind(TransactionalLease lease, Lease handle) {
 		String name = TransactionSynchronizationManager.getCurrentTransactionName();
 		this.leaseUseListener.accept(lease, (name != null) ? name : "");
 		TransactionState state = currentState();
@@ -192,13 +192,13 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 	// Verifying leases
 
 	@Override
-	public void setThreadLeases(Supplier<? extends Collection<HeldLease>> threadLeases) {
+	public void setThreadLeases(Supplier<? extends Collection<TransactionalLease>> threadLeases) {
 		this.threadLeases = threadLeases;
 	}
 
 	/** Returns the leases that must be valid for the current thread to commit. */
-	private Set<HeldLease> requiredLeases() {
-		Set<HeldLease> leases = new HashSet<>(this.threadLeases.get());
+	private Set<TransactionalLease> requiredLeases() {
+		Set<TransactionalLease> leases = new HashSet<>(this.threadLeases.get());
 		for (TransactionState state : this.transactions.get()) {
 			if (state.phase == Phase.ACTIVE) {
 				leases.addAll(state.enclosingLeases);
@@ -211,7 +211,7 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 	@Override
 	public void beforeBegin(TransactionExecution transaction) {
 		translateFailure(() -> {
-			for (HeldLease lease : requiredLeases()) {
+			for (TransactionalLease lease : requiredLeases()) {
 				lease.assertHeld();
 				this.leaseUseListener.accept(lease, transaction.getTransactionName());
 			}
@@ -219,7 +219,7 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 	}
 
 	private void readBaselines(ConfigurableTransactionManager manager, TransactionExecution transaction) {
-		Set<HeldLease> leases = requiredLeases();
+		Set<TransactionalLease> leases = requiredLeases();
 		if (leases.isEmpty() || !transaction.isNewTransaction()
 				|| !mayBorrowConnection(transaction.isReadOnly(), null)) {
 			return;
@@ -239,7 +239,7 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 		if (!TransactionSynchronizationManager.isSynchronizationActive()) {
 			this.transactions.get().add(state);
 		}
-		Set<HeldLease> leases = requiredLeases();
+		Set<TransactionalLease> leases = requiredLeases();
 		if (leases.isEmpty()) {
 			return;
 		}
@@ -271,7 +271,9 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 			status.flush();
 		}
 		// Sorted, so that concurrent commits lock their fence rows in the same order.
-		List<HeldLease> leases = requiredLeases().stream().sorted(Comparator.comparing(HeldLease::key)).toList();
+		List<TransactionalLease> leases = requiredLeases().stream()
+			.sorted(Comparator.comparing(TransactionalLease::key))
+			.toList();
 		try {
 			for (TransactionFence fence : this.fences.get()) {
 				boolean checked = fence.beforeCommit(transaction, leases);
@@ -283,7 +285,7 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 		finally {
 			// A lost lease takes precedence over any failure of a fence, because it shows
 			// the caller that the transaction can be retried.
-			leases.forEach(HeldLease::assertHeld);
+			leases.forEach(TransactionalLease::assertHeld);
 		}
 	}
 
@@ -331,7 +333,7 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 
 	/** Marks the loss as reported, so that a later unlock does not throw it again. */
 	private StaleLockException reportLoss(LockLostException loss) {
-		requiredLeases().forEach(HeldLease::markLossReported);
+		requiredLeases().forEach(TransactionalLease::markLossReported);
 		return new StaleLockException(
 				"The transaction was not committed, because lock '" + loss.getKey() + "' was lost. It can be retried",
 				loss);
@@ -371,13 +373,13 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 		 * The leases under which the transaction began. The commit requires them even if
 		 * an inner transaction has released them in the meantime.
 		 */
-		private final List<HeldLease> enclosingLeases = SpringTransactionBinding.this.threadLeases.get()
+		private final List<TransactionalLease> enclosingLeases = SpringTransactionBinding.this.threadLeases.get()
 			.stream()
-			.filter(HeldLease::isHeldUntilCommit)
+			.filter(TransactionalLease::isHeldUntilCommit)
 			.toList();
 
 		/** The handles that hold the bound leases until the transaction completes. */
-		private final Map<HeldLease, Lease> handles = new HashMap<>();
+		private final Map<TransactionalLease, Lease> handles = new HashMap<>();
 
 		/** A failure to read the baselines, to be thrown at commit. */
 		private @Nullable RuntimeException deferredFailure;
@@ -416,7 +418,7 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 				return;
 			}
 			this.loss = requiredLeases().stream()
-				.map(HeldLease::lossException)
+				.map(TransactionalLease::lossException)
 				.filter(Objects::nonNull)
 				.findFirst()
 				.orElse(null);

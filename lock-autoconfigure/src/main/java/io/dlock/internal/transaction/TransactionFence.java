@@ -11,7 +11,7 @@ import javax.sql.DataSource;
 
 import io.dlock.LockLostException;
 import io.dlock.StaleLockException;
-import io.dlock.internal.core.HeldLease;
+import io.dlock.internal.core.TransactionalLease;
 import io.dlock.internal.store.jdbc.JdbcFence;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -65,7 +65,7 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 	}
 
 	/** Reads the baselines while the transaction does not have a connection yet. */
-	void beforeBegin(Object manager, TransactionExecution transaction, Collection<HeldLease> leases) {
+	void beforeBegin(Object manager, TransactionExecution transaction, Collection<TransactionalLease> leases) {
 		JdbcFence fence = this.fenceSupplier.get();
 		if (fence == null || !this.dataSource.equals(TransactionResources.dataSource(manager))
 				|| fence.readBaselinesFromStore(leases)) {
@@ -93,7 +93,7 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 	/**
 	 * Reads the baselines that {@link #beforeBegin} could not. Usually there are none.
 	 */
-	void afterBegin(TransactionExecution transaction, Collection<HeldLease> leases) {
+	void afterBegin(TransactionExecution transaction, Collection<TransactionalLease> leases) {
 		readBaselinesInTransaction(fenceFor(transaction), leases, false);
 	}
 
@@ -104,7 +104,7 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 	 * @return null, unless the transaction is aborted and cannot read the baseline. The
 	 * result then rejects its commit in case a rollback to a savepoint revives it
 	 */
-	@Nullable StaleLockException afterAcquire(HeldLease lease, boolean mayBorrow) {
+	@Nullable StaleLockException afterAcquire(TransactionalLease lease, boolean mayBorrow) {
 		try {
 			readBaselinesInTransaction(fenceFor(null), List.of(lease), mayBorrow);
 			return null;
@@ -120,7 +120,7 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 		}
 	}
 
-	private void readBaselinesInTransaction(@Nullable JdbcFence fence, Collection<HeldLease> leases,
+	private void readBaselinesInTransaction(@Nullable JdbcFence fence, Collection<TransactionalLease> leases,
 			boolean mayBorrow) {
 		if (fence == null || fence.readBaselinesFromStore(leases)) {
 			return;
@@ -145,7 +145,8 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 	 * failure is ignored if the transaction may later use another database, for example
 	 * because its method has yet to select the tenant.
 	 */
-	private void readBaselinesOnBorrowedConnection(JdbcFence fence, Collection<HeldLease> leases, boolean readOnly) {
+	private void readBaselinesOnBorrowedConnection(JdbcFence fence, Collection<TransactionalLease> leases,
+			boolean readOnly) {
 		boolean mayUseOtherDatabase = false;
 		try (Connection connection = this.dataSource.getConnection()) {
 			mayUseOtherDatabase = TransactionResources.isUnfetched(connection) && (readOnly || isRouting());
@@ -179,8 +180,8 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 	 * Reads the baselines on a connection.
 	 * @param optional whether the transaction may continue if that fails
 	 */
-	private void readBaselines(JdbcFence fence, Connection connection, Collection<HeldLease> leases, boolean optional,
-			FenceOperation operation) {
+	private void readBaselines(JdbcFence fence, Connection connection, Collection<TransactionalLease> leases,
+			boolean optional, FenceOperation operation) {
 		try {
 			applyToEach(fence, connection, leases, operation);
 		}
@@ -197,7 +198,7 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 	 * fetched its connection or has been aborted by the database has nothing to protect.
 	 * @return whether the transaction was checked
 	 */
-	boolean beforeCommit(TransactionExecution transaction, Collection<HeldLease> leases) {
+	boolean beforeCommit(TransactionExecution transaction, Collection<TransactionalLease> leases) {
 		JdbcFence fence = fenceFor(transaction);
 		if (fence == null || transaction.isReadOnly()) {
 			return false;
@@ -224,10 +225,10 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 		}
 	}
 
-	private void applyToEach(JdbcFence fence, Connection connection, Collection<HeldLease> leases,
+	private void applyToEach(JdbcFence fence, Connection connection, Collection<TransactionalLease> leases,
 			FenceOperation operation) {
 		boolean routing = isRouting();
-		for (HeldLease lease : leases) {
+		for (TransactionalLease lease : leases) {
 			try {
 				// The lookup key may have changed since the router selected this
 				// connection, so only the connection itself identifies the database.
@@ -264,7 +265,7 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 		return (boundHolder == null || otherDataSource) ? null : this.fenceSupplier.get();
 	}
 
-	private static DataAccessException translate(JdbcFence fence, HeldLease lease, SQLException cause) {
+	private static DataAccessException translate(JdbcFence fence, TransactionalLease lease, SQLException cause) {
 		if (JdbcFence.CONFLICT_SQL_STATE.equals(cause.getSQLState())) {
 			return new StaleLockException(cause.getMessage(), cause);
 		}
@@ -282,7 +283,7 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 
 	private interface FenceOperation {
 
-		void apply(JdbcFence fence, Connection connection, HeldLease lease) throws SQLException;
+		void apply(JdbcFence fence, Connection connection, TransactionalLease lease) throws SQLException;
 
 	}
 

@@ -1,0 +1,36 @@
+package io.dlock.internal.core;
+
+import io.dlock.Lease;
+import io.dlock.internal.store.LockStore.Metadata;
+
+/**
+ * The changes that annotated methods, jobs and workers may make to a lease in addition to
+ * the public API. Implementations are thread-safe.
+ */
+public interface LeaseControl {
+
+	/** Returns the control of a lease, which has no effect for a custom registry. */
+	static LeaseControl of(Lease lease) {
+		return (lease instanceof LeaseControl control) ? control : NoOpLeaseControl.INSTANCE;
+	}
+
+	/** Declares that the work under the lease may continue on other threads. */
+	void detachFromThread();
+
+	/**
+	 * Sets the name to display as the owner of the lease instead of its thread's name.
+	 */
+	void displayOwnerAs(String name);
+
+	/** Makes the release of the lease free its lock immediately, despite its minHold. */
+	void skipMinHold();
+
+	/**
+	 * Writes metadata atomically with the release, or now if the lease is already gone.
+	 */
+	void writeOnRelease(Metadata metadata);
+
+	/** Releases the lease even if a transaction still has a handle for it. */
+	void releaseForAllHandles();
+
+}

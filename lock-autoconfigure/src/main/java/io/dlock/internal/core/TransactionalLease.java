@@ -1,0 +1,29 @@
+package io.dlock.internal.core;
+
+import io.dlock.Lease;
+import io.dlock.LockLostException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A lease as a {@link TransactionBinding} sees it. There is one instance per acquisition,
+ * however many handles it has, so instances are compared by identity. A transaction
+ * closes the handle that it was given, never this lease.
+ */
+public interface TransactionalLease extends Lease {
+
+	/** Returns whether a transaction under this lease needs the lease to commit. */
+	boolean isHeldUntilCommit();
+
+	/**
+	 * Returns an exception that describes the loss of this lease, even if no timer has
+	 * noticed it yet, or {@code null} if the lease has not been lost.
+	 */
+	@Nullable LockLostException lossException();
+
+	/**
+	 * Records that the holder has received an exception for the loss, if there is one, so
+	 * that {@code unlock()} does not throw another.
+	 */
+	void markLossReported();
+
+}
