@@ -2,18 +2,20 @@ package io.dlock.internal.store.jdbc;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockSnapshot;
+import io.dlock.internal.store.LockStore.ReleaseRequest;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests for the backoff of {@link RowOperation}.
+ * Tests for {@link RowOperation}.
  */
 class RowOperationTests {
 
@@ -53,6 +55,24 @@ class RowOperationTests {
 	@Test
 	void backoffGrowsWhileTheRowStaysLocked() {
 		assertThat(backoffGrows((attempt) -> row(1, ""))).isTrue();
+	}
+
+	/** The core answers each report with another release, which would never end. */
+	@Test
+	void releasedMemberOfExpiredGroupIsNotReportedAsUnclaimed() {
+		GrantId member = new GrantId("orders", "app:one", 1);
+		RowOperation operation = new RowOperation("orders", 0);
+		operation.commands.add(new RowOperation.Command<>(RowOperation.Kind.RELEASE, member, (lock, now) -> {
+			lock.release(new ReleaseRequest(member, Duration.ZERO, null), now);
+			return true;
+		}, new CompletableFuture<>()));
+		String expiry = "2026-01-01T00:00:10.000000Z";
+		LockSnapshot group = new LockSnapshot("shared:7", 7, Instant.parse(expiry), false,
+				member + " granted until " + expiry, "", null);
+		operation.apply(new Row("id", "orders", Instant.parse(expiry).plusSeconds(1), 1, group), 2);
+		List<GrantId> reported = new ArrayList<>();
+		operation.succeed(reported::add);
+		assertThat(reported).isEmpty();
 	}
 
 	/**
