@@ -1,5 +1,7 @@
 package io.dlock.internal.store.redis;
 
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 
 import io.dlock.LossReason;
@@ -14,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.core.io.support.PathMatchingResourcePatternResolver;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -35,6 +38,15 @@ class ScriptTests extends RedisTestSupport {
 	void startClients() {
 		this.one = start("app:one");
 		this.two = start("app:two");
+	}
+
+	/** Redis 6.0 is supported, but the tests do not run against it. */
+	@Test
+	void scriptsUseNoOptionsThatRequireRedis62() throws IOException {
+		String scripts = "classpath*:io/dlock/internal/store/redis/*.lua";
+		assertThat(new PathMatchingResourcePatternResolver().getResources(scripts)).isNotEmpty()
+			.allSatisfy((script) -> assertThat(script.getContentAsString(StandardCharsets.UTF_8))
+				.doesNotContainPattern("'(GT|LT|BYSCORE|BYLEX|REV|EXAT|PXAT)'"));
 	}
 
 	// Keys
