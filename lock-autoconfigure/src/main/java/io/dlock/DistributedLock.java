@@ -49,7 +49,8 @@ import org.jspecify.annotations.Nullable;
  * thread requests the same key in another way, for example exclusively, every method that
  * acquires the lock throws an {@link IllegalStateException}, because the thread could
  * wait for itself. A thread that owns the exclusive lock can acquire the read lock or a
- * permit, and keeps the exclusive lock until its last release.
+ * permit, and keeps the exclusive lock until its last release. It cannot acquire a permit
+ * asynchronously, because that separate permit would wait for the exclusive lock.
  *
  * <h2>Renewal and loss</h2>
  * <p>

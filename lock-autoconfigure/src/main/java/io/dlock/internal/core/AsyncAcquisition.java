@@ -95,8 +95,12 @@ public final class AsyncAcquisition {
 			if (candidate instanceof LeaseHandle handle && isOpenHandleOf(lock, handle)) {
 				handle.lease().definition.assertCovers(lock.definition());
 				handle.lease().assertHeld();
-				// Nested calls may be concurrent, so each one needs its own permit.
-				return lock.definition().isPermit() ? null : LeaseHandle.share(handle.lease());
+				if (lock.definition().isPermit()) {
+					// Nested calls may be concurrent, so each one needs its own permit.
+					handle.lease().definition.assertAdmitsPermit(lock.definition());
+					return null;
+				}
+				return LeaseHandle.share(handle.lease());
 			}
 		}
 		return null;

@@ -71,6 +71,15 @@ class SharedWithLockTests {
 	}
 
 	@Test
+	void asynchronousPermitUnderExclusiveLockFailsInsteadOfWaitingForIt() {
+		this.locks.obtain("export").run(() -> {
+			assertThatIllegalStateException().isThrownBy(() -> this.methods.exportAsync(new CompletableFuture<>()))
+				.withMessageContaining("holds the exclusive lock");
+			assertThatIllegalStateException().isThrownBy(this.locks.obtainSemaphore("export", 2)::acquireAsync);
+		});
+	}
+
+	@Test
 	void permitIsRenewed() {
 		this.methods.export(() -> this.context.locks.advance(Duration.ofMinutes(1)));
 		assertThat(this.context.log()).containsExactly("acquired export", "released export");

@@ -256,6 +256,13 @@ class ReactiveLockTests {
 	}
 
 	@Test
+	void permitUnderExclusiveLockFailsInsteadOfWaitingForIt() {
+		Mono<String> nested = this.service.permit(() -> Mono.just("never")).subscribeOn(Schedulers.parallel());
+		assertThatIllegalStateException().isThrownBy(this.service.mono("model", () -> nested)::block)
+			.withMessageContaining("holds the exclusive lock");
+	}
+
+	@Test
 	void callbackDoesNotEnterPermit() {
 		Mono<Boolean> entered = ReactiveLocks
 			.fromCallable(() -> this.registry.obtainSemaphore("model", 3).isHeldByCurrentThread());
