@@ -114,6 +114,24 @@ class ClusterFailoverTests {
 	}
 
 	@Test
+	void permitsFailOverWhenMasterIsKilled() throws Exception {
+		String key = keyOn(this.master);
+		RedisServer replica = this.cluster.replicaOf(this.master);
+		Lease first = this.here.locks().obtainSemaphore(key, 2).acquire();
+		Lease second = start("withAcks", 1).locks().obtainSemaphore(key, 2).acquire();
+		CompletableFuture<Lease> waiting = this.elsewhere.locks().obtainSemaphore(key, 2).acquireAsync();
+		this.master.kill();
+		await().until(() -> this.cluster.masters().contains(replica));
+		await().ignoreExceptions().until(() -> this.elsewhere.locks().holder(key).isPresent());
+		first.assertHeld();
+		assertThat(waiting).isNotDone();
+		first.close();
+		assertThat(waiting).succeedsWithin(TTL).satisfies(Lease::close);
+		second.assertHeld();
+		second.close();
+	}
+
+	@Test
 	void replicasOfNewMasterAcknowledgeLocksImmediately() throws Exception {
 		TestApplication withAcks = start("withAcks", 1);
 		String key = keyOn(this.master);

@@ -57,6 +57,28 @@ class ReplicaAcksTests {
 		next.close();
 	}
 
+	@Test
+	void permitStartsAfterReplication() throws Exception {
+		try (Lease first = this.here.locks().obtainSemaphore("a", 2).acquire();
+				Lease second = this.elsewhere.locks().obtainSemaphore("a", 2).acquire()) {
+			assertThat(this.replica.cli("ZCARD", "dlock:{a}:members")).isEqualTo("2");
+		}
+	}
+
+	@Test
+	@Tag("slow")
+	void permitWithoutReplicaFailsAndLeavesGroup() throws Exception {
+		try (Lease held = this.elsewhere.locks().obtainSemaphore("a", 2).acquire()) {
+			this.replica.pause();
+			assertThatExceptionOfType(LockStoreUnavailableException.class)
+				.isThrownBy(() -> this.here.locks().obtainSemaphore("a", 2).tryAcquire(Duration.ofSeconds(1)))
+				.withMessageContaining("dlock.replicas.min-acks");
+			await().until(() -> this.master.cli("ZCARD", "dlock:{a}:members").equals("1"));
+			held.assertHeld();
+			this.replica.resume();
+		}
+	}
+
 	private void assertReplicated(Lease lease) {
 		assertThat(this.replica.cli("GET", "dlock:{a}")).contains(" " + lease.fencingToken());
 	}
