@@ -141,6 +141,30 @@ class SharedLockTransactionTests {
 		assertThat(entries()).isOne();
 	}
 
+	@Test
+	void readerThatMissedCommitOfStaleWriterIsRejected() {
+		assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> readWhileStaleWriterCommits(() -> {
+		}));
+		assertThat(entries()).isOne();
+	}
+
+	/** A documented limit: the fence cannot tell the readers of a group apart. */
+	@Test
+	void readerThatMissedCommitOfStaleWriterIsAcceptedAfterAnotherReaderHasCommitted() {
+		readWhileStaleWriterCommits(() -> this.two.readLock.run(this.two::write));
+		assertThat(entries()).isEqualTo(3);
+	}
+
+	private void readWhileStaleWriterCommits(Runnable beforeReaderCommits) {
+		try (Lease writer = this.one.writeLock.tryAcquire().orElseThrow()) {
+			this.store.clear();
+			this.two.readLock.run(() -> this.two.write(() -> {
+				concurrently(() -> writer.run(this.one::write));
+				concurrently(beforeReaderCommits);
+			}));
+		}
+	}
+
 	/** A documented limit: both commits update the fence row. */
 	@Test
 	void concurrentReadersThatWriteConflictUnderRepeatableReadInPostgres() {
