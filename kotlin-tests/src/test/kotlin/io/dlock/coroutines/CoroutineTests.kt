@@ -8,7 +8,7 @@ import io.dlock.annotation.SingletonJob
 import io.dlock.annotation.WithLock
 import io.dlock.context.CurrentJob
 import io.dlock.context.CurrentLock
-import io.dlock.internal.schedule.JobOperations
+import io.dlock.internal.job.JobOperations
 import io.dlock.reactive.ReactiveLocks
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineName

@@ -4,7 +4,7 @@ import io.dlock.LockRegistry;
 import io.dlock.internal.actuate.JobMetrics;
 import io.dlock.internal.actuate.LockMetrics;
 import io.dlock.internal.aop.WorkerSupervisor;
-import io.dlock.internal.schedule.JobPoller;
+import io.dlock.internal.job.JobPoller;
 import io.micrometer.core.instrument.MeterRegistry;
 
 import org.springframework.beans.factory.ObjectProvider;

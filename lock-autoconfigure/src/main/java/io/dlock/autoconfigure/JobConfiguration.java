@@ -10,11 +10,11 @@ import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
 import io.dlock.internal.aop.PreLockCheckPostProcessor;
 import io.dlock.internal.aop.WorkerSupervisor;
 import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.job.ExecutionClaimer;
+import io.dlock.internal.job.JobOperations;
+import io.dlock.internal.job.JobPoller;
+import io.dlock.internal.job.JobSchedulingConfigurer;
 import io.dlock.internal.reactive.ReactorAdvice;
-import io.dlock.internal.schedule.DefaultExecutionCoordinator;
-import io.dlock.internal.schedule.JobOperations;
-import io.dlock.internal.schedule.JobPoller;
-import io.dlock.internal.schedule.JobSchedulingConfigurer;
 import io.micrometer.observation.ObservationRegistry;
 
 import org.springframework.beans.factory.BeanCreationNotAllowedException;
@@ -45,14 +45,14 @@ class JobConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static DefaultExecutionCoordinator dlockExecutionCoordinator(ObjectProvider<LockRegistry> registry) {
-		return new DefaultExecutionCoordinator(() -> RegistryLifecycle.unwrap(registry.getObject()));
+	static ExecutionClaimer dlockExecutionCoordinator(ObjectProvider<LockRegistry> registry) {
+		return new ExecutionClaimer(() -> RegistryLifecycle.unwrap(registry.getObject()));
 	}
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 	static LockAnnotationBeanPostProcessor dlockAnnotationBeanPostProcessor(ObjectProvider<LockRegistry> registry,
-			DefaultExecutionCoordinator coordinator, ObjectProvider<ObservationRegistry> observations,
+			ExecutionClaimer coordinator, ObjectProvider<ObservationRegistry> observations,
 			ApplicationContext context) {
 		// Unlike a constructor reference, the lambda does not load the class that needs
 		// Reactor.
@@ -67,7 +67,7 @@ class JobConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static PreLockCheckPostProcessor dlockPreLockCheckPostProcessor(DefaultExecutionCoordinator coordinator) {
+	static PreLockCheckPostProcessor dlockPreLockCheckPostProcessor(ExecutionClaimer coordinator) {
 		return new PreLockCheckPostProcessor(coordinator);
 	}
 
@@ -122,8 +122,8 @@ class JobConfiguration {
 	}
 
 	@Bean
-	JobOperations dlockJobOperations(LockAnnotationBeanPostProcessor postProcessor,
-			DefaultExecutionCoordinator coordinator, JobSchedulingConfigurer scheduling) {
+	JobOperations dlockJobOperations(LockAnnotationBeanPostProcessor postProcessor, ExecutionClaimer coordinator,
+			JobSchedulingConfigurer scheduling) {
 		return new JobOperations(postProcessor, coordinator, scheduling);
 	}
 

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Stream;
+
 import javax.sql.DataSource;
 
 import com.zaxxer.hikari.HikariDataSource;
@@ -21,9 +22,9 @@ import io.dlock.autoconfigure.JdbcStoreConfiguration.LockDatabase;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
 import io.dlock.event.LockFailedEvent;
+import io.dlock.internal.job.JobPoller;
+import io.dlock.internal.job.JobSchedulingConfigurer;
 import io.dlock.internal.memory.InMemoryLocks;
-import io.dlock.internal.schedule.JobPoller;
-import io.dlock.internal.schedule.JobSchedulingConfigurer;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.jdbc.JdbcLockStore;
 import io.dlock.internal.store.memory.InMemoryLockStore;

@@ -8,9 +8,9 @@ import io.dlock.LockException;
 import io.dlock.LockHolder;
 import io.dlock.internal.aop.WorkerSupervisor;
 import io.dlock.internal.core.InternalRegistry;
-import io.dlock.internal.schedule.JobCancellation;
-import io.dlock.internal.schedule.JobOperations;
-import io.dlock.internal.schedule.JobStatus;
+import io.dlock.internal.job.JobCancellation;
+import io.dlock.internal.job.JobOperations;
+import io.dlock.internal.job.JobReport;
 import io.dlock.internal.store.LockStore.LockStatus;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -160,7 +160,7 @@ public class DlockEndpoint {
 	 * @return the cancellation
 	 */
 	public JobCancellationDescriptor cancelJob(String name, String user) {
-		JobStatus job = requireJobWithKey(name);
+		JobReport job = requireJobWithKey(name);
 		boolean cancelled = mayBeCancellable(JobDescriptor.of(job)) && unwrap(() -> this.jobs.cancel(name, user));
 		Assert.state(cancelled, () -> "Job '%s' has no running execution or pending retry".formatted(name));
 		logger.warn("Job '{}' was cancelled by {}", name, user);
@@ -208,13 +208,13 @@ public class DlockEndpoint {
 		return new JobPauseDescriptor(name, paused);
 	}
 
-	private JobStatus requireJobWithKey(String name) {
-		JobStatus job = findJob(name);
+	private JobReport requireJobWithKey(String name) {
+		JobReport job = findJob(name);
 		Assert.state(job.key() != null, () -> "Job '%s' has no fixed lock key".formatted(name));
 		return job;
 	}
 
-	private JobStatus findJob(String name) {
+	private JobReport findJob(String name) {
 		return this.jobs.describe()
 			.stream()
 			.filter((job) -> job.name().equals(name))

@@ -6,8 +6,8 @@ import java.util.List;
 
 import io.dlock.annotation.MisfirePolicy;
 import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.schedule.JobPause;
-import io.dlock.internal.schedule.JobStatus;
+import io.dlock.internal.job.JobPause;
+import io.dlock.internal.job.JobReport;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.boot.actuate.endpoint.OperationResponseBody;
@@ -39,7 +39,7 @@ public record JobDescriptor(String name, @Nullable String key, Scheduling schedu
 		@Nullable String problem, @Nullable String error,
 		@Nullable List<ExecutionDescriptor> executions) implements OperationResponseBody {
 
-	static JobDescriptor of(JobStatus job) {
+	static JobDescriptor of(JobReport job) {
 		Scheduling scheduling = Scheduling.of(job);
 		String schedule = (scheduling == Scheduling.SCHEDULED) ? job.schedule() : null;
 		String error = (scheduling != Scheduling.NONE) ? job.failure() : null;
@@ -69,11 +69,11 @@ public record JobDescriptor(String name, @Nullable String key, Scheduling schedu
 		/** The job has no schedule and only runs when the application calls it. */
 		NONE;
 
-		private static Scheduling of(JobStatus job) {
+		private static Scheduling of(JobReport job) {
 			if (job.schedule() == null) {
 				return NONE;
 			}
-			return JobStatus.NOT_SCHEDULED.equals(job.schedule()) ? NOT_SCHEDULED : SCHEDULED;
+			return JobReport.NOT_SCHEDULED.equals(job.schedule()) ? NOT_SCHEDULED : SCHEDULED;
 		}
 
 	}

@@ -4,7 +4,7 @@ import java.time.Instant;
 import java.util.List;
 
 import io.dlock.LockHolder;
-import io.dlock.internal.aop.WorkerSupervisor.WorkerStatus;
+import io.dlock.internal.aop.WorkerSupervisor.WorkerReport;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.boot.actuate.endpoint.OperationResponseBody;
@@ -16,7 +16,7 @@ import org.springframework.boot.actuate.endpoint.OperationResponseBody;
  */
 public record WorkersDescriptor(List<WorkerDescriptor> workers) implements OperationResponseBody {
 
-	static WorkersDescriptor of(List<WorkerStatus> workers) {
+	static WorkersDescriptor of(List<WorkerReport> workers) {
 		return new WorkersDescriptor(workers.stream().map(WorkerDescriptor::of).toList());
 	}
 
@@ -33,7 +33,7 @@ public record WorkersDescriptor(List<WorkerDescriptor> workers) implements Opera
 	public record WorkerDescriptor(String name, String key, @Nullable String instanceId, @Nullable Instant runningSince,
 			@Nullable ExecutionDescriptor lastFailure) {
 
-		static WorkerDescriptor of(WorkerStatus worker) {
+		static WorkerDescriptor of(WorkerReport worker) {
 			ExecutionDescriptor lastFailure = worker.failures().isEmpty() ? null
 					: ExecutionDescriptor.of(worker.failures().get(0));
 			LockHolder holder = worker.holder();

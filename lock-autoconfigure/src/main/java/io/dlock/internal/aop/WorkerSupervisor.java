@@ -187,21 +187,21 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 	}
 
 	/** Reads the cluster-wide status of all workers from the store. */
-	public List<WorkerStatus> describe(InspectableRegistry registry) {
+	public List<WorkerReport> describe(InspectableRegistry registry) {
 		// Send all requests before waiting for the first response.
-		List<CompletableFuture<WorkerStatus>> statuses = this.workers.obtain()
+		List<CompletableFuture<WorkerReport>> statuses = this.workers.obtain()
 			.stream()
 			.map((worker) -> describeAsync(worker, registry))
 			.toList();
 		return statuses.stream().map(CompletableFuture::join).toList();
 	}
 
-	private static CompletableFuture<WorkerStatus> describeAsync(Worker worker, InspectableRegistry registry) {
+	private static CompletableFuture<WorkerReport> describeAsync(Worker worker, InspectableRegistry registry) {
 		String name = worker.attribute().name();
 		return registry.describeAsync(worker.key())
-			.thenApply((lock) -> new WorkerStatus(name, worker.key(), lock.holder(),
+			.thenApply((lock) -> new WorkerReport(name, worker.key(), lock.holder(),
 					parseFailures(lock.metadata().get(Worker.FAILURE_METADATA))))
-			.exceptionally((ex) -> new WorkerStatus(name, worker.key(), null, List.of()));
+			.exceptionally((ex) -> new WorkerReport(name, worker.key(), null, List.of()));
 	}
 
 	private static List<JobExecution> parseFailures(@Nullable String metadata) {
@@ -221,7 +221,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 	 * or the store is unavailable
 	 * @param failures the most recent failure, if any
 	 */
-	public record WorkerStatus(String name, String key, @Nullable LockHolder holder, List<JobExecution> failures) {
+	public record WorkerReport(String name, String key, @Nullable LockHolder holder, List<JobExecution> failures) {
 	}
 
 }

@@ -16,7 +16,7 @@ import io.dlock.annotation.SingletonWorker;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.aop.JobExecution.State;
-import io.dlock.internal.aop.WorkerSupervisor.WorkerStatus;
+import io.dlock.internal.aop.WorkerSupervisor.WorkerReport;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.memory.InMemoryLocks;
 import io.dlock.internal.reactive.ReactorAdvice;
@@ -157,13 +157,13 @@ class SingletonWorkerTests {
 		assertThat(this.work.leases).extracting(Lease::fencingToken).doesNotHaveDuplicates();
 		assertThat(this.work.starts.get(2) - this.work.starts.get(1)).isGreaterThanOrEqualTo(1_990_000_000L);
 		assertThat(output).contains("Worker 'imports' failed");
-		WorkerStatus worker = status();
+		WorkerReport worker = status();
 		assertThat(worker.failures().get(0).state()).isEqualTo(State.FAILED);
 		assertThat(worker.failures().get(0).detail()).isEqualTo(type.getName() + ": no feed");
 		assertThat(worker.failures().get(0).instanceId()).isEqualTo(this.locks.instanceId());
 	}
 
-	private WorkerStatus status() {
+	private WorkerReport status() {
 		return this.workers.describe(this.locks).get(0);
 	}
 
@@ -175,7 +175,7 @@ class SingletonWorkerTests {
 		assertThat(endpoint.workers().workers()).singleElement()
 			.satisfies((worker) -> assertThat(worker.instanceId()).isEqualTo(this.locks.instanceId()));
 		this.application.getBean(InMemoryLocks.class).setAvailable(false);
-		assertThat(status()).isEqualTo(new WorkerStatus("imports", "imports", null, List.of()));
+		assertThat(status()).isEqualTo(new WorkerReport("imports", "imports", null, List.of()));
 		this.application.getBean(InMemoryLocks.class).setAvailable(true); // for shutdown
 	}
 
@@ -239,7 +239,7 @@ class SingletonWorkerTests {
 		this.work.awaitCall(2);
 		TestApplication second = nodes.stream().filter((node) -> isRunning(node)).findFirst().orElseThrow();
 		TestApplication first = nodes.get(1 - nodes.indexOf(second));
-		WorkerStatus worker = first.bean(WorkerSupervisor.class).describe((DefaultLockRegistry) first.locks()).get(0);
+		WorkerReport worker = first.bean(WorkerSupervisor.class).describe((DefaultLockRegistry) first.locks()).get(0);
 		assertThat(worker.holder().instanceId()).isEqualTo(second.locks().instanceId());
 		assertThat(worker.failures()).singleElement()
 			.returns(first.locks().instanceId(), JobExecution::instanceId)

@@ -12,9 +12,9 @@ import io.dlock.context.CurrentJob;
 import io.dlock.internal.aop.JobExecution;
 import io.dlock.internal.aop.JobExecution.State;
 import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.job.JobOperations;
+import io.dlock.internal.job.JobReport;
 import io.dlock.internal.memory.InMemoryLocks;
-import io.dlock.internal.schedule.JobOperations;
-import io.dlock.internal.schedule.JobStatus;
 import io.dlock.reactive.ReactiveLocks;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -147,7 +147,7 @@ class ReactiveJobTests {
 		this.work = this.context.getBean(Work.class);
 	}
 
-	private JobStatus status() {
+	private JobReport status() {
 		return this.jobs.describe().get(0);
 	}
 

@@ -1,0 +1,126 @@
+package io.dlock.internal.job;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+import io.dlock.Lease;
+import io.dlock.LossReason;
+import io.dlock.internal.aop.ExecutionCoordinator.ScheduledExecution;
+import io.dlock.internal.aop.JobExecution;
+import io.dlock.internal.aop.JobExecution.State;
+import io.dlock.internal.aop.LockAttribute;
+import io.dlock.internal.core.LeaseControl;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * An execution that this instance has claimed. Records its outcome and schedules its
+ * retry.
+ *
+ * @param history the history as claimed, with this execution as the latest one
+ * @param readAtNanos the value of {@link System#nanoTime()} when the store reported the
+ * time that is recorded as the start of the execution
+ * @param interruptionLogged whether the interruption has been logged, which both the loss
+ * of the lock and the end of the work can cause
+ */
+record ClaimedExecution(JobStateRepository repository, LockAttribute job, JobTask task, Lease lease, JobHistory history,
+		long readAtNanos, AtomicBoolean interruptionLogged) implements ScheduledExecution {
+
+	private static final Logger logger = LoggerFactory.getLogger(ClaimedExecution.class);
+
+	ClaimedExecution(JobStateRepository repository, LockAttribute job, JobTask task, Lease lease, JobHistory history,
+			long readAtNanos) {
+		this(repository, job, task, lease, history, readAtNanos, new AtomicBoolean());
+	}
+
+	@Override
+	public JobExecution execution() {
+		return this.history.executions().get(0);
+	}
+
+	@Override
+	public boolean hasFixedDelay() {
+		Schedule schedule = this.task.schedule();
+		return this.task.isJob() && schedule.period() != null && !schedule.fixedRate();
+	}
+
+	@Override
+	public boolean isStopping() {
+		return this.repository.registry().isStopping();
+	}
+
+	@Override
+	public @Nullable Instant end(State state, String detail) {
+		JobExecution ended = execution().with(state, elapsed(), detail);
+		NextExecution next = nextAfter(ended);
+		int skipped = this.task.schedule().countBetween(ended.scheduledTime(), next.scheduledTime());
+		recordEnd(ended.withSkipped(skipped));
+		if (!isRetried(ended, next)) {
+			if (state == State.INTERRUPTED) {
+				logInterruptionWithoutRetry();
+			}
+			return null;
+		}
+		// If this instance shuts down first, another one finds the retry by polling.
+		this.task.scheduleCheck(this.job, Duration.between(ended.endedAt(), next.dueAt()));
+		return next.dueAt();
+	}
+
+	private NextExecution nextAfter(JobExecution ended) {
+		// A paused job has no next execution, so all future times would count as skipped.
+		ExecutionPlanner planner = new ExecutionPlanner(this.task.schedule(), this.job.policy(), JobPause.NONE);
+		return planner.next(this.history.withLatest(ended), ended.startedAt(), ended.endedAt());
+	}
+
+	private boolean isRetried(JobExecution ended, NextExecution next) {
+		return next.scheduledTime().equals(ended.scheduledTime())
+				&& !this.repository.cachedPause(this.job).preventsRetryOf(ended);
+	}
+
+	private void logInterruptionWithoutRetry() {
+		if (this.interruptionLogged.compareAndSet(false, true)) {
+			boolean retriesWouldHelp = !this.job.policy().hasRetries() && execution().attempt() > 0;
+			logger.warn("{} was interrupted, and its execution for {} will not be retried{}", this.job,
+					execution().scheduledTime(),
+					retriesWouldHelp ? ". To let another instance restart it, set maxRetries on @SingletonJob" : "");
+		}
+	}
+
+	private void recordEnd(JobExecution ended) {
+		// A success replaces a concurrent cancellation. A failure must not, or the
+		// cancelled execution would be retried.
+		boolean succeeded = ended.state() == State.SUCCEEDED;
+		JobHistory updated = this.history.withLatest(ended);
+		updated = succeeded ? updated.withFinalToken() : updated.withEndToken();
+		this.repository.recordEnd(this.job, updated);
+		LeaseControl.of(this.lease).writeOnRelease(JobMetadata.history(this.job, updated));
+		if (!succeeded) {
+			this.repository.completeCancellation(this.job, this.lease.key(), ended);
+		}
+	}
+
+	/**
+	 * Records the loss of the lock without waiting for the work, which may never end. A
+	 * revocation has already been recorded by the operator's instance.
+	 */
+	void onLockLost(LossReason reason) {
+		if (reason == LossReason.REVOKED) {
+			return;
+		}
+		JobExecution lost = (reason == LossReason.SHUTDOWN)
+				? execution().with(State.INTERRUPTED, elapsed(), "It was still running when its instance shut down")
+				: execution().with(State.FAILED, elapsed(), "Lock lost: " + reason);
+		this.repository.recordLockLoss(this.job, this.lease.key(), this.history.withLatest(lost));
+		if (reason == LossReason.SHUTDOWN && !isRetried(lost, nextAfter(lost))) {
+			logInterruptionWithoutRetry();
+		}
+	}
+
+	private Duration elapsed() {
+		return Duration.ofNanos(System.nanoTime() - this.readAtNanos).truncatedTo(ChronoUnit.MILLIS);
+	}
+
+}

@@ -1,0 +1,105 @@
+package io.dlock.internal.job;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Collectors;
+
+import io.dlock.context.CurrentLock;
+import io.dlock.internal.store.LockStore.LockStatus;
+import io.dlock.testing.DatabaseServer;
+import io.dlock.testing.RedisServer;
+import org.jspecify.annotations.Nullable;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * Records job executions, each with the scheduled time that it claimed in the store.
+ */
+final class ExecutionRecorder {
+
+	private final RedisServer server;
+
+	/** The store to use instead of Redis, if any. */
+	private final @Nullable DatabaseServer database;
+
+	private final List<Execution> executions = new CopyOnWriteArrayList<>();
+
+	ExecutionRecorder(RedisServer server, @Nullable DatabaseServer database) {
+		this.server = server;
+		this.database = database;
+	}
+
+	/** Records the execution on the current thread. */
+	synchronized void record(String job) {
+		String key = CurrentLock.lease().key();
+		long startNanos = System.nanoTime();
+		String scheduledTime = null;
+		for (String value : readHolderMetadata(key).values()) {
+			// The token is followed by the fields of the latest execution.
+			String[] fields = value.split("\\s", 6);
+			if (fields.length > 5 && fields[4].equals("RUNNING")) {
+				scheduledTime = fields[1];
+			}
+		}
+		this.executions.add(new Execution(job, startNanos, scheduledTime));
+	}
+
+	/** Reads the metadata that was written under the current holder's token. */
+	private Map<String, String> readHolderMetadata(String key) {
+		Map<String, String> metadata = new HashMap<>();
+		String token;
+		if (this.database != null) {
+			LockStatus lock = this.database.lock(key);
+			token = Long.toString(lock.holder().fencingToken());
+			metadata.putAll(lock.metadata());
+		}
+		else {
+			String hashKey = "dlock:{" + key + "}:job";
+			token = this.server.lock(key).split(" ", -1)[1];
+			this.server.cli("HKEYS", hashKey)
+				.lines()
+				.forEach((name) -> metadata.put(name, this.server.cli("HGET", hashKey, name)));
+		}
+		metadata.values().removeIf((value) -> value.compareTo(token) < 0);
+		return metadata;
+	}
+
+	List<Execution> all() {
+		return this.executions;
+	}
+
+	List<Execution> of(String job) {
+		return this.executions.stream().filter((execution) -> execution.job().equals(job)).toList();
+	}
+
+	/** Counts executions by scheduled time. Direct calls have the key {@code "null"}. */
+	Map<String, Long> countByScheduledTime(String job) {
+		return of(job).stream()
+			.collect(Collectors.groupingBy((execution) -> String.valueOf(execution.scheduledTime()),
+					Collectors.counting()));
+	}
+
+	/** Returns the scheduled times at which the job ran, in order. */
+	List<Long> scheduledMillis(String job) {
+		return countByScheduledTime(job).keySet().stream().map(Long::valueOf).sorted().toList();
+	}
+
+	/** Asserts that all instances together have run one execution per second. */
+	void assertOnePerSecond() {
+		int intervals = this.executions.size() - 1;
+		double seconds = (this.executions.get(intervals).startNanos() - this.executions.get(0).startNanos()) / 1e9;
+		assertThat((double) intervals).isBetween(seconds - 1.5, seconds + 1.5);
+	}
+
+	/**
+	 * A recorded execution.
+	 *
+	 * @param startNanos the {@link System#nanoTime} at which it started
+	 * @param scheduledTime the scheduled time, or {@code null} for a direct call
+	 */
+	record Execution(String job, long startNanos, @Nullable String scheduledTime) {
+	}
+
+}
