@@ -8,6 +8,7 @@ import io.dlock.internal.core.CallContext;
 import org.aopalliance.intercept.MethodInterceptor;
 
 import org.springframework.aop.Advisor;
+import org.springframework.aop.IntroductionAdvisor;
 import org.springframework.aop.Pointcut;
 import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.framework.Advised;
@@ -82,7 +83,8 @@ public record PreLockCheckPostProcessor(ExecutionCoordinator coordinator) implem
 			return;
 		}
 		for (Advisor advisor : List.of(proxy.getAdvisors()).subList(0, proxy.indexOf(innermostLock))) {
-			if (advisor instanceof PointcutAdvisor outer && RepeatableAdvice.isRequiredFor(outer.getAdvice())) {
+			if (advisor instanceof PointcutAdvisor outer && !(outer instanceof IntroductionAdvisor)
+					&& RepeatableAdvice.isRequiredFor(outer.getAdvice())) {
 				proxy.replaceAdvisor(outer, new DefaultPointcutAdvisor(outer.getPointcut(),
 						new RepeatableAdvice((MethodInterceptor) outer.getAdvice())));
 			}

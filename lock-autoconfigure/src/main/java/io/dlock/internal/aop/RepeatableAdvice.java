@@ -15,19 +15,24 @@ import org.springframework.cache.interceptor.CacheInterceptor;
  * Decorates advice outside the lock of a reactive method, so that every subscription
  * passes through the lock.
  * <p>
- * Spring's security and cache advice proceeds on subscription, always with the same
+ * Advice such as Spring Security's proceeds on subscription, always with the same
  * invocation. An invocation continues where it last stopped, however, so the second
  * subscription, as made by {@code retry()}, would skip the lock.
  */
 record RepeatableAdvice(MethodInterceptor advice) implements MethodInterceptor {
 
+	/** Spring's other advice, including aspects, and dlock's own are already safe. */
 	static boolean isRequiredFor(Advice advice) {
-		return advice instanceof CacheInterceptor || PreLockCheckInterceptor.isSecurity(advice);
+		Class<?> type = advice.getClass();
+		boolean thirdParty = !type.getName().startsWith("org.springframework.")
+				&& type.getPackage() != RepeatableAdvice.class.getPackage();
+		return advice instanceof MethodInterceptor
+				&& (thirdParty || advice instanceof CacheInterceptor || PreLockCheckInterceptor.isSecurity(advice));
 	}
 
 	@Override
 	public @Nullable Object invoke(MethodInvocation invocation) throws Throwable {
-		boolean reactive = ReactiveMethods.isReactive(invocation.getMethod());
+		boolean reactive = ReactiveMethods.isReactive(invocation);
 		return this.advice.invoke(reactive ? new RepeatableInvocation((ProxyMethodInvocation) invocation) : invocation);
 	}
 
@@ -40,6 +45,16 @@ record RepeatableAdvice(MethodInterceptor advice) implements MethodInterceptor {
 			super(original.getProxy(), original.getThis(), original.getMethod(), original.getArguments(), null,
 					List.of());
 			this.original = original;
+		}
+
+		@Override
+		public @Nullable Object getUserAttribute(String key) {
+			return this.original.getUserAttribute(key);
+		}
+
+		@Override
+		public void setUserAttribute(String key, @Nullable Object value) {
+			this.original.setUserAttribute(key, value);
 		}
 
 		@Override

@@ -126,7 +126,7 @@ final class ScheduledInvocation implements SchedulingAwareRunnable {
 		boolean direct = nested || ReactiveMethods.parameterCount(invocation.getMethod()) > 0;
 		// Spring calls a reactive method once, at startup, and subscribes for each
 		// trigger.
-		boolean deferred = !direct && ReactiveMethods.isReactive(invocation.getMethod());
+		boolean deferred = !direct && ReactiveMethods.isReactive(invocation);
 		Optional<ScheduledInvocation> scheduled = direct ? Optional.empty() : Optional.ofNullable(current.get());
 		((ProxyMethodInvocation) invocation).setUserAttribute(ATTRIBUTE, deferred ? ON_SUBSCRIPTION : scheduled);
 		return invocation.proceed();

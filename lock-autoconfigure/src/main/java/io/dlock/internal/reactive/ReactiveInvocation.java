@@ -40,7 +40,7 @@ final class ReactiveInvocation {
 
 	ReactiveInvocation(MethodInvocation invocation) {
 		this.invocation = (ProxyMethodInvocation) invocation;
-		this.adapter = adapterFor(invocation.getMethod());
+		this.adapter = adapterFor(ReactiveMethods.targetMethod(invocation));
 	}
 
 	/** Returns the adapter for the value that the advice of a method returns. */

@@ -45,7 +45,7 @@ record ReactiveJobCall(LockInterceptor interceptor, LockAttribute job, MethodInv
 		Object result = KotlinDetector.isSuspendingFunction(method)
 				? CoroutinesUtils.invokeSuspendingFunction(method, bean, new Object[1])
 				: ReflectionUtils.invokeMethod(method, bean);
-		subscribeInBackground(job, Flux.from(ReactiveInvocation.adapterFor(method).toPublisher(result)));
+		subscribeInBackground(job, Flux.from(ReactiveInvocation.adapterFor(job.method()).toPublisher(result)));
 	}
 
 	private static void subscribeInBackground(LockAttribute job, Flux<Object> execution) {

@@ -18,6 +18,7 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import reactor.core.publisher.Mono;
 
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
@@ -34,7 +35,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * Tests the fallback for a Spring version that has renamed the two private fields which
- * dlock reads.
+ * dlock reads, and that does not name its reactive tasks.
  */
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("slow")
@@ -42,30 +43,42 @@ class UnsupportedSpringVersionTests {
 
 	@Test
 	void jobsRunOncePerScheduledTimeWhenSpringFieldsAreRenamed(CapturedOutput output) throws Exception {
-		ClassLoader loader = new RenamingClassLoader();
-		Object application = ReflectionUtils.accessibleConstructor(loader.loadClass(Application.class.getName()))
-			.newInstance();
+		assertThat(run(RenamingClassLoader.FIELDS, Jobs.class))
+			.isEqualTo(List.of("unsupportedSpringVersionTests.Jobs.job"));
+		assertThat(output).containsOnlyOnce("does not fully support Spring Framework");
+	}
+
+	@Test
+	void reactiveJobsRunOncePerScheduledTimeWhenTasksHaveNoName(CapturedOutput output) throws Exception {
+		assertThat(run(RenamingClassLoader.TASK_NAME, ReactiveJobs.class)).isEqualTo(List.of("reactive"));
+		assertThat(output).contains("cannot identify the reactive @Scheduled methods of Spring Framework");
+	}
+
+	private static Object run(Map<String, List<String>> renamed, Class<?> jobs) throws Exception {
+		ClassLoader loader = new RenamingClassLoader(renamed);
+		Object application = ReflectionUtils
+			.accessibleConstructor(loader.loadClass(Application.class.getName()), Class.class)
+			.newInstance(loader.loadClass(jobs.getName()));
 		Thread thread = Thread.currentThread();
 		ClassLoader before = thread.getContextClassLoader();
 		thread.setContextClassLoader(loader);
 		try {
-			assertThat(((Callable<?>) application).call()).isEqualTo(List.of("unsupportedSpringVersionTests.Jobs.job"));
+			return ((Callable<?>) application).call();
 		}
 		finally {
 			thread.setContextClassLoader(before);
 		}
-		assertThat(output).containsOnlyOnce("does not fully support Spring Framework");
 	}
 
 	/** Loaded by the {@link RenamingClassLoader}. */
-	static final class Application implements Callable<List<String>> {
+	record Application(Class<? extends RecordedJobs> jobs) implements Callable<List<String>> {
 
 		@Override
 		public List<String> call() {
-			try (ConfigurableApplicationContext context = new SpringApplicationBuilder(Jobs.class)
+			try (ConfigurableApplicationContext context = new SpringApplicationBuilder(this.jobs)
 				.web(WebApplicationType.NONE)
 				.run("--dlock.store=memory", "--spring.application.name=shop")) {
-				List<Instant> times = context.getBean(Jobs.class).times();
+				List<Instant> times = context.getBean(this.jobs).times();
 				Awaitility.await().until(() -> times.size() == 3);
 				assertThat(times).doesNotHaveDuplicates();
 				return context.getBean(JobOperations.class).describe().stream().map(JobReport::name).toList();
@@ -74,18 +87,11 @@ class UnsupportedSpringVersionTests {
 
 	}
 
-	@Configuration(proxyBeanMethods = false)
 	@ImportAutoConfiguration(DlockAutoConfiguration.class)
 	@EnableScheduling
-	static class Jobs {
+	abstract static class RecordedJobs {
 
 		private final List<Instant> times = new CopyOnWriteArrayList<>();
-
-		@SingletonJob
-		@Scheduled(cron = "* * * * * *")
-		void job() {
-			this.times.add(CurrentJob.scheduledTime());
-		}
 
 		List<Instant> times() {
 			return this.times;
@@ -93,7 +99,29 @@ class UnsupportedSpringVersionTests {
 
 	}
 
-	/** Reloads all classes, and renames the fields in Spring's classes. */
+	@Configuration(proxyBeanMethods = false)
+	static class Jobs extends RecordedJobs {
+
+		@SingletonJob
+		@Scheduled(cron = "* * * * * *")
+		void job() {
+			times().add(CurrentJob.scheduledTime());
+		}
+
+	}
+
+	@Configuration(proxyBeanMethods = false)
+	static class ReactiveJobs extends RecordedJobs {
+
+		@SingletonJob("reactive")
+		@Scheduled(cron = "* * * * * *")
+		Mono<Boolean> job() {
+			return Mono.just(times().add(CurrentJob.scheduledTime()));
+		}
+
+	}
+
+	/** Reloads all classes, and renames members of Spring's classes. */
 	private static final class RenamingClassLoader extends ClassLoader {
 
 		/**
@@ -103,10 +131,17 @@ class UnsupportedSpringVersionTests {
 				"org.springframework.scheduling.config.Task$OutcomeTrackingRunnable", List.of("runnable", "delegate"),
 				"org.springframework.scheduling.support.CronTrigger", List.of("zoneId", "region"));
 
+		private static final Map<String, List<String>> TASK_NAME = Map.of(
+				"org.springframework.scheduling.annotation.ScheduledAnnotationReactiveSupport$SubscribingRunnable",
+				List.of("toString", "describe"));
+
+		private final Map<String, List<String>> renamed;
+
 		private final ClassLoader original = UnsupportedSpringVersionTests.class.getClassLoader();
 
-		RenamingClassLoader() {
+		RenamingClassLoader(Map<String, List<String>> renamed) {
 			super(ClassLoader.getPlatformClassLoader());
+			this.renamed = renamed;
 		}
 
 		@Override
@@ -116,7 +151,7 @@ class UnsupportedSpringVersionTests {
 					throw new ClassNotFoundException(name);
 				}
 				byte[] code = file.readAllBytes();
-				List<String> field = FIELDS.get(name);
+				List<String> field = this.renamed.get(name);
 				if (field != null) {
 					String text = new String(code, StandardCharsets.ISO_8859_1);
 					assertThat(text).contains(field.get(0));
