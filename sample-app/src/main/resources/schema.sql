@@ -8,7 +8,12 @@ CREATE TABLE invoice (
 );
 
 -- The fencing token is null if the invoice was sent without a lock.
-CREATE TABLE outbox (invoice BIGINT NOT NULL REFERENCES invoice, sender VARCHAR(40) NOT NULL, token BIGINT);
+CREATE TABLE outbox (
+	id BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+	invoice BIGINT NOT NULL REFERENCES invoice,
+	sender VARCHAR(40) NOT NULL,
+	token BIGINT
+);
 
 -- Demo only: the state of the switch, and the stale writes that fencing rejected.
 CREATE TABLE demo_switch (enabled BOOLEAN NOT NULL);

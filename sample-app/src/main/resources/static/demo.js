@@ -27,8 +27,10 @@ const instances = [];
 const rejectedInvoices = new Set();
 let leader;
 
+const wasHeld = ({ detail }) => detail.endsWith('HELD');
 const isOnline = (instance) => instance.state === 'leader' || instance.state === 'follower';
 const firstOnline = () => instances.find(isOnline);
+const instanceName = (instanceId) => instances.find(({ id }) => instanceId.startsWith(`${id}-`))?.name;
 
 async function get(port, path) {
 	const response = await fetch(url(port, path), {
@@ -160,26 +162,37 @@ function renderEvents(instance, events) {
 	// The invoice job publishes events every second, which would displace a loss before it can be read.
 	const others = events.filter(({ kind }) => kind !== 'LEADERSHIP').sort(latestFirst);
 	const pinned = others.filter(({ type }) => type === 'lost').slice(0, MAX_PINNED_EVENTS);
-	const visible = new Set([...pinned, ...others]);
+	// A job that runs elsewhere finds its lock held every time, so only the latest occurrence is shown.
+	const isRepeated = (event) => wasHeld(event) && event !== others.find((other) => wasHeld(other) && other.key === event.key);
+	const visible = new Set([...pinned, ...others.filter((event) => !isRepeated(event))]);
 	renderEventList(instance.lockEvents, [...visible].slice(0, LOCK_EVENT_ROWS).sort(latestFirst));
 }
 
 /** Reuses the rows so that a tooltip stays open across polls. */
 function renderEventList(list, events) {
-	events.forEach(({ timestamp, type, key, detail }, index) => {
+	events.forEach((event, index) => {
+		const { timestamp, type, key, detail } = event;
 		let row = list.children[index];
 		if (!row) {
 			row = append(list, 'li');
-			['b', 'span', 'time'].forEach((tag) => append(row, tag));
+			['b', 'span', 'em', 'time'].forEach((tag) => append(row, tag));
 		}
 		// Finding a lock held by another instance is routine, unlike other failures.
-		row.className = detail.endsWith('HELD') ? 'held' : type;
+		row.className = wasHeld(event) ? 'held' : type;
 		row.title = detail;
-		[type, key, formatTime(timestamp)].forEach((text, column) => row.children[column].textContent = text);
+		[type, key, explainEvent(event), formatTime(timestamp)].forEach((text, column) => row.children[column].textContent = text);
 	});
 	while (list.children.length > events.length) {
 		list.lastChild.remove();
 	}
+}
+
+function explainEvent(event) {
+	if (wasHeld(event)) {
+		const name = instanceName(event.holder ?? '');
+		return name ? `held by ${name}` : 'held elsewhere';
+	}
+	return event.type === 'listening' ? 'waiting for its turn' : '';
 }
 
 // Invoices
@@ -216,13 +229,14 @@ function renderInvoices({ invoices, deliveries }) {
 }
 
 function renderDeliveries(row, deliveries) {
-	const duplicate = deliveries.filter(({ rejected }) => !rejected).length > 1;
-	if (duplicate) {
-		row.cells[0].lastChild.textContent = 'no lock';
+	const [original, ...duplicates] = deliveries.filter(({ rejected }) => !rejected);
+	if (duplicates.length > 0) {
+		row.className = 'unprotected';
+		row.cells[0].lastChild.textContent = 'without dlock';
 	}
 	instances.forEach((instance, index) => {
 		const cell = row.cells[index + 1];
-		const outcome = describeOutcome(deliveries.find(({ sender }) => sender === instance.id), duplicate);
+		const outcome = describeOutcome(deliveries.find(({ sender }) => sender === instance.id), original);
 		if (cell.dataset.outcome !== outcome) {
 			cell.dataset.outcome = outcome;
 			cell.textContent = '';
@@ -234,14 +248,14 @@ function renderDeliveries(row, deliveries) {
 	});
 }
 
-function describeOutcome(delivery, duplicate) {
+function describeOutcome(delivery, original) {
 	if (!delivery) {
 		return '';
 	}
 	if (delivery.rejected) {
 		return 'rejected';
 	}
-	return duplicate ? 'duplicate' : 'sent';
+	return delivery === original ? 'sent' : 'duplicate';
 }
 
 function announceRejections(deliveries) {
@@ -282,7 +296,7 @@ function renderReport({ jobs }) {
 }
 
 function describeAttempt({ instanceId, status }, index) {
-	const name = instances.find(({ id }) => instanceId.startsWith(`${id}-`))?.name ?? instanceId;
+	const name = instanceName(instanceId) ?? instanceId;
 	if (status === 'RUNNING') {
 		return `${index === 0 ? 'running' : 'retrying'} on ${name}`;
 	}

@@ -13,6 +13,7 @@ import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockListeningEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.context.event.EventListener;
 import org.springframework.stereotype.Component;
@@ -56,7 +57,8 @@ public class LockEventRecorder {
 
 	private synchronized void add(LockEvent event, String type, String detail) {
 		Deque<Entry> recent = this.entries.computeIfAbsent(event.getKind(), (kind) -> new ArrayDeque<>());
-		recent.addFirst(new Entry(event.getTimestamp(), type, event.getKey(), event.getKind(), detail));
+		String holder = (event instanceof LockFailedEvent failed) ? failed.getHolder() : null;
+		recent.addFirst(new Entry(event.getTimestamp(), type, event.getKey(), event.getKind(), detail, holder));
 		if (recent.size() > MAX_ENTRIES_PER_KIND) {
 			recent.removeLast();
 		}
@@ -77,8 +79,10 @@ public class LockEventRecorder {
 	 * @param key the key of the lock
 	 * @param kind what the lock is used for
 	 * @param detail a human-readable detail
+	 * @param holder the instance that held the lock when an attempt failed, if known
 	 */
-	public record Entry(long timestamp, String type, String key, LockKind kind, String detail) {
+	public record Entry(long timestamp, String type, String key, LockKind kind, String detail,
+			@Nullable String holder) {
 	}
 
 }

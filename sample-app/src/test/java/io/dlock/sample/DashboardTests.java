@@ -7,6 +7,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
@@ -64,7 +65,7 @@ class DashboardTests {
 	}
 
 	@Test
-	void failedJobIsListedFirst() throws Exception {
+	void showsFailedJobFirstAndHoldersOfSemaphore() throws Exception {
 		try (RedisClient client = RedisClient.create("redis://127.0.0.1:" + this.port)) {
 			RedisCommands<String, String> redis = client.connect().sync();
 			insertHistory(redis, "invoices", 2, Duration.ofSeconds(48), null);
@@ -72,11 +73,13 @@ class DashboardTests {
 					"java.net.ConnectException: Connection timed out");
 			insertHistory(redis, "price-list", 4, Duration.ofMillis(2300), null);
 		}
-		try (ConfigurableApplicationContext shop = new SpringApplicationBuilder(EmptyApplication.class, Shop.class).run(
-				"--server.port=0", "--dlock.store=redis", "--dlock.port=" + this.port, "--dlock.ttl=10s",
-				"--dlock.instance-id=shop@web-1", "--dlock.leader-election.keys=", "--spring.application.name=shop");
-				Lease order = shop.getBean(LockRegistry.class).obtain("order:4711").acquire()) {
-			Browser.setSize(this.browser, 1240, 800);
+		try (ConfigurableApplicationContext shop = startInstance("web-1", EmptyApplication.class, Shop.class);
+				ConfigurableApplicationContext other = startInstance("web-2", EmptyApplication.class);
+				Lease order = other.getBean(LockRegistry.class).obtain("order:4711").acquire()) {
+			List<Lease> permits = Stream.of(shop, shop, other, other, other)
+				.map(DashboardTests::acquirePermit)
+				.toList();
+			Browser.setSize(this.browser, 1240, 900);
 			Browser.setColorScheme(this.browser, "light");
 			this.browser.get("http://localhost:%s/actuator/dlock"
 				.formatted(shop.getEnvironment().getProperty("local.server.port")));
@@ -85,10 +88,23 @@ class DashboardTests {
 						&& this.browser.findElement(By.id("locks")).getText().contains(order.key()));
 			assertThat(this.browser.findElement(By.cssSelector("#jobs tr[data-key]")).getText()).contains("bank-export",
 					"Connection timed out");
+			await().untilAsserted(() -> assertThat(this.browser.findElement(By.id("locks")).getText())
+				.contains("payment-provider", "5 shared holders", "2 on this instance", "3 on shop@web-2"));
 			Browser.screenshot(this.browser, "dashboard");
 			Browser.setColorScheme(this.browser, "dark");
 			Browser.screenshot(this.browser, "dashboard-dark");
+			permits.forEach(Lease::close);
 		}
+	}
+
+	private ConfigurableApplicationContext startInstance(String host, Class<?>... sources) {
+		return new SpringApplicationBuilder(sources).run("--server.port=0", "--dlock.store=redis",
+				"--dlock.port=" + this.port, "--dlock.ttl=10s", "--dlock.instance-id=shop@" + host,
+				"--dlock.leader-election.keys=", "--spring.application.name=shop");
+	}
+
+	private static Lease acquirePermit(ConfigurableApplicationContext instance) {
+		return instance.getBean(LockRegistry.class).obtainSemaphore("payment-provider", 5).acquireAsync().join();
 	}
 
 	/**

@@ -80,19 +80,20 @@ class DemoController {
 
 	private List<Delivery> findDeliveries() {
 		String sql = """
-				SELECT invoice, sender, FALSE AS rejected FROM outbox WHERE invoice > (SELECT MAX(id) - ? FROM invoice)
-				UNION ALL SELECT invoice, sender, TRUE FROM demo_rejected""";
+				SELECT id, invoice, sender, FALSE AS rejected FROM outbox WHERE invoice > (SELECT MAX(id) - ? FROM invoice)
+				UNION ALL SELECT NULL, invoice, sender, TRUE FROM demo_rejected ORDER BY id""";
 		return this.jdbc.sql(sql).param(VISIBLE_INVOICES).query(Delivery.class).list();
 	}
 
 	/**
-	 * Counts the invoices that were sent more than once.
-	 * @param locked whether to count those whose senders all held the lock, or the rest
+	 * Counts the deliveries of invoices that had already been sent.
+	 * @param locked whether to count the invoices whose senders all held the lock, or the
+	 * rest
 	 */
 	private int countDuplicates(boolean locked) {
 		String sql = """
-				SELECT COUNT(*) FROM (SELECT invoice FROM outbox GROUP BY invoice
-				HAVING COUNT(*) > 1 AND (COUNT(token) = COUNT(*)) = ?)""";
+				SELECT COALESCE(SUM(copies - 1), 0) FROM (SELECT COUNT(*) AS copies FROM outbox GROUP BY invoice
+				HAVING (COUNT(token) = COUNT(*)) = ?)""";
 		return this.jdbc.sql(sql).param(locked).query(Integer.class).single();
 	}
 
@@ -126,10 +127,11 @@ class DemoController {
 	 * @param store a description of the lock store
 	 * @param dlockEnabled the position of the switch
 	 * @param leader whether this instance is the leader
-	 * @param duplicatesWithDlock the number of invoices sent more than once with dlock
-	 * @param duplicatesWithoutDlock the number of invoices sent more than once without it
+	 * @param duplicatesWithDlock the number of duplicate deliveries with dlock
+	 * @param duplicatesWithoutDlock the number of duplicate deliveries without it
 	 * @param invoices the latest invoices
-	 * @param deliveries the attempts to send those invoices, and all rejected attempts
+	 * @param deliveries the attempts to send those invoices, oldest first, and all
+	 * rejected attempts
 	 * @param events the recent lifecycle events of this instance
 	 */
 	record State(List<Integer> ports, String store, boolean dlockEnabled, boolean leader, int duplicatesWithDlock,

@@ -42,7 +42,7 @@ class DemoTests {
 	@BeforeAll
 	static void start(@TempDir Path directory) throws IOException {
 		browser = Browser.start();
-		Browser.setSize(browser, 1080, 1000);
+		Browser.setSize(browser, 1260, 990);
 		Browser.setColorScheme(browser, "light");
 		output = directory.resolve("output");
 		ProcessBuilder builder = new ProcessBuilder(Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -102,16 +102,26 @@ class DemoTests {
 		await().atMost(Duration.ofSeconds(30)).until(() -> number("#duplicates-without b") > 2);
 		dlockSwitch.click();
 		int duplicates = number("#duplicates-without b");
+		await().untilAsserted(() -> assertThat(browser.findElements(By.className("duplicate")))
+			.hasSize(number("#duplicates-without b")));
 		await().atMost(Duration.ofSeconds(30))
 			.until(() -> browser
-				.findElements(By.cssSelector("#invoices tr:nth-child(-n+3) .sent, #invoices tr:nth-child(12)"))
+				.findElements(By
+					.cssSelector("#invoices tr:nth-child(-n+3):not(.unprotected) .sent, #invoices tr:nth-child(12)"))
 				.size() == 4);
 		Browser.screenshot(browser, "demo");
 		Browser.setColorScheme(browser, "dark");
 		Browser.screenshot(browser, "demo-dark");
 		Browser.setColorScheme(browser, "light");
-		assertThat(number("#duplicates-without b")).isBetween(duplicates, duplicates + 2);
+		assertThat(number("#duplicates-without b")).isBetween(duplicates, duplicates + 4);
 		assertThat(number("#duplicates-with b")).isZero();
+	}
+
+	@Test
+	void failedEventSaysThatTheLockWasHeld() {
+		await().atMost(Duration.ofSeconds(30))
+			.untilAsserted(() -> assertThat(text("#lock-events"))
+				.containsPattern("failed\\s+invoices\\s+held by Instance \\d"));
 	}
 
 	@Test
