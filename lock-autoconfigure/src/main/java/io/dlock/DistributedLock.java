@@ -39,16 +39,14 @@ import org.jspecify.annotations.Nullable;
  *
  * <h2>Semaphores and read locks</h2>
  * <p>
- * These locks admit several holders, each with a separate lease. Where this documentation
- * calls a lock <em>free</em>, it means that the lock can admit the caller, and otherwise
- * the lock is <em>held</em>.
+ * These locks admit several holders, each with a separate lease. In this documentation,
+ * such a lock is <em>free</em> if it can admit the caller, and <em>held</em> otherwise.
  * <p>
  * A thread that owns a permit or a read lock reacquires it without waiting, even if
  * others are waiting. Only the asynchronous methods of a semaphore always take another
  * permit, because one permit could otherwise cover any amount of concurrent work. If the
  * thread requests the same key in another way, for example exclusively, every method that
- * acquires the lock throws an {@link IllegalStateException}, because the thread could
- * wait for itself. A thread that owns the exclusive lock can acquire the read lock or a
+ * acquires the lock throws an {@link IllegalStateException}, because the thread could deadlock with itself. A thread that owns the exclusive lock can acquire the read lock or a
  * permit, and keeps the exclusive lock until its last release. It cannot acquire a permit
  * asynchronously, because that separate permit would wait for the exclusive lock.
  *
@@ -177,7 +175,7 @@ public interface DistributedLock extends Lock {
 	 * Returns whether the current thread owns this lock and has not lost it. A lease from
 	 * an {@code acquire} method counts only within {@link Lease#call}, and a lock that is
 	 * merely held until the commit does not count. The owner of an exclusive lock also
-	 * holds the read lock and a permit of its key. This method performs no I/O.
+	 * holds the read lock and a permit for the same key. This method performs no I/O.
 	 * <p>
 	 * It is safe to guard {@link #unlock()} with this method, although that hides a loss.
 	 * Once the method has returned {@code false} outside a callback, the thread no longer

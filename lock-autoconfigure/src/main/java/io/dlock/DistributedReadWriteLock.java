@@ -14,11 +14,11 @@ import java.util.concurrent.locks.ReadWriteLock;
  * waits behind a waiting writer, unless its thread already owns the read lock.
  * <p>
  * A read lock cannot be upgraded. A thread that owns it and requests the write lock
- * receives an {@link IllegalStateException} instead of waiting for itself. A read lock is
- * held until its transaction completes, so a transaction that needs both locks must
- * acquire the write lock first. A {@link Lease} from one of the {@code acquire} methods
- * belongs to no thread, so outside {@link Lease#call} and its transaction, the write lock
- * waits for it as for any other reader.
+ * receives an {@link IllegalStateException} instead of deadlocking. A read lock is held
+ * until its transaction completes, so a transaction that needs both locks must acquire
+ * the write lock first. A {@link Lease} from one of the {@code acquire} methods is not
+ * bound to a thread. Outside {@link Lease#call} and the lease's transaction, a request
+ * for the write lock therefore waits for that lease as it would for any other reader.
  * <p>
  * A thread that owns the write lock can also acquire the read lock. This is not a
  * downgrade: the lock stays exclusive until the thread has released both.

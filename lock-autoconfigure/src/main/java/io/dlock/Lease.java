@@ -7,9 +7,10 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The ownership of a {@link DistributedLock}: of an exclusive lock, a read lock or one
- * permit of a semaphore. A lease is renewed in the background, and remains valid until it
- * is either {@linkplain #close() released} or {@linkplain LossReason lost}. <pre>
+ * Represents the ownership of a {@link DistributedLock}, which can be an exclusive lock,
+ * a read lock or one permit of a semaphore. A lease is renewed in the background, and
+ * remains valid until it is either {@linkplain #close() released} or
+ * {@linkplain LossReason lost}. <pre>
  * try (Lease lease = locks.obtain("export").acquire()) {
  *     storage.write(report, lease.fencingToken());
  * }
@@ -43,10 +44,10 @@ public interface Lease extends AutoCloseable {
 	 * that have lost the lock without noticing.
 	 * <p>
 	 * Permits and read locks are the exception: all leases of a {@linkplain LockHolder
-	 * group} have the same token, which is greater than those before the group and
-	 * smaller than those after it. Such a resource therefore accepts concurrent holders,
-	 * and rejects one that has lost its lease only after a later writer or group has
-	 * written.
+	 * group} have the same token, which is greater than any token issued before the group
+	 * and smaller than any issued after it. Such a resource therefore accepts concurrent
+	 * holders, and rejects one that has lost its lease only after a later writer or group
+	 * has written.
 	 * @return the fencing token
 	 * @see #reportStaleToken(long)
 	 */

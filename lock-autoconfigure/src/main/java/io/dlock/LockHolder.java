@@ -9,9 +9,9 @@ import org.jspecify.annotations.Nullable;
  * An immutable snapshot of the holder of a lock, as recorded in the store. The lock may
  * have changed hands by the time the snapshot is read, so use it only for diagnostics.
  * <p>
- * The permits and read locks of a key hold it together, as a <em>group</em> that begins
- * with the first of them and ends with the last. A group is reported as one holder with
- * the instance ID {@code shared}.
+ * The concurrent permits and read locks of a key form a <em>group</em>, which exists from
+ * the first acquisition until the last of its leases ends. A group is reported as one
+ * holder with the instance ID {@code shared}.
  *
  * @since 0.1.0
  * @see LockRegistry#holder(String)

@@ -87,7 +87,7 @@ public @interface SingletonJob {
 	/**
 	 * The name that identifies the job across instances, and the default {@link #key()}.
 	 * It appears in logs, metrics and the dashboard. It may contain <code>${…}</code>
-	 * placeholders, but a SpEL expression fails startup.
+	 * placeholders, but a SpEL expression causes startup to fail.
 	 * <p>
 	 * Names are global to the store and key prefix: applications that use the same name
 	 * share one job, so prefer {@code shop-report} to {@code report}. Within an

@@ -323,8 +323,8 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	 * @param tablePrefix Prefix for the table names, optionally qualified with a schema.
 	 * @param initializeSchema Database schema initialization mode. Also applies to the
 	 * table in dlock.fence.table.
-	 * @param connectionLifetime Maximum age of the connection, at which it is replaced as
-	 * in a pool. The current connection is kept until a new one works.
+	 * @param connectionLifetime Maximum lifetime of the connection, after which it is
+	 * replaced. The current connection is kept until a new one has been verified.
 	 */
 	public record Jdbc(@Nullable String dataSource, @DefaultValue("dlock_") String tablePrefix,
 			@DefaultValue("always") InitializeSchema initializeSchema,

@@ -23,8 +23,8 @@ import io.dlock.internal.core.CallContext;
  * <p>
  * The locks are visible until the call returns, and only on its thread. For asynchronous
  * work, obtain the {@link Lease} first and pass it on. Do not close it, because dlock
- * releases the lock. Neither {@code lock()}, {@code acquire()} nor {@link Lease#call}
- * makes a lock visible here.
+ * releases the lock. Locks that are held through {@code lock()}, {@code acquire()} or
+ * {@link Lease#call} are not visible to this class.
  * <p>
  * In Reactor operators and Kotlin coroutines, use this class inside
  * {@link io.dlock.reactive.ReactiveLocks#fromCallable}.
