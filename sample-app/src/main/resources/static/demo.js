@@ -175,24 +175,25 @@ function renderEventList(list, events) {
 		let row = list.children[index];
 		if (!row) {
 			row = append(list, 'li');
-			['b', 'span', 'em', 'time'].forEach((tag) => append(row, tag));
+			['b', 'span', 'em'].forEach((tag) => append(row, tag));
 		}
 		// Finding a lock held by another instance is routine, unlike other failures.
 		row.className = wasHeld(event) ? 'held' : type;
-		row.title = detail;
-		[type, key, explainEvent(event), formatTime(timestamp)].forEach((text, column) => row.children[column].textContent = text);
+		row.title = `${formatTime(timestamp)} ${detail}`;
+		[type, key, explainEvent(event) ?? formatTime(timestamp)].forEach((text, column) => row.children[column].textContent = text);
 	});
 	while (list.children.length > events.length) {
 		list.lastChild.remove();
 	}
 }
 
+/** Explains the events whose names could be mistaken for a problem. */
 function explainEvent(event) {
 	if (wasHeld(event)) {
 		const name = instanceName(event.holder ?? '');
 		return name ? `held by ${name}` : 'held elsewhere';
 	}
-	return event.type === 'listening' ? 'waiting for its turn' : '';
+	return event.type === 'listening' ? 'waiting its turn' : null;
 }
 
 // Invoices
@@ -232,7 +233,7 @@ function renderDeliveries(row, deliveries) {
 	const [original, ...duplicates] = deliveries.filter(({ rejected }) => !rejected);
 	if (duplicates.length > 0) {
 		row.className = 'unprotected';
-		row.cells[0].lastChild.textContent = 'without dlock';
+		row.cells[0].lastChild.textContent = 'dlock off';
 	}
 	instances.forEach((instance, index) => {
 		const cell = row.cells[index + 1];

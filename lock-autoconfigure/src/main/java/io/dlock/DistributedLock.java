@@ -46,9 +46,10 @@ import org.jspecify.annotations.Nullable;
  * others are waiting. Only the asynchronous methods of a semaphore always take another
  * permit, because one permit could otherwise cover any amount of concurrent work. If the
  * thread requests the same key in another way, for example exclusively, every method that
- * acquires the lock throws an {@link IllegalStateException}, because the thread could deadlock with itself. A thread that owns the exclusive lock can acquire the read lock or a
- * permit, and keeps the exclusive lock until its last release. It cannot acquire a permit
- * asynchronously, because that separate permit would wait for the exclusive lock.
+ * acquires the lock throws an {@link IllegalStateException}, because the thread could
+ * deadlock with itself. A thread that owns the exclusive lock can acquire the read lock
+ * or a permit, and keeps the exclusive lock until its last release. It cannot acquire a
+ * permit asynchronously, because that separate permit would wait for the exclusive lock.
  *
  * <h2>Renewal and loss</h2>
  * <p>

@@ -75,7 +75,7 @@ class DashboardTests {
 		}
 		try (ConfigurableApplicationContext shop = startInstance("web-1", EmptyApplication.class, Shop.class);
 				ConfigurableApplicationContext other = startInstance("web-2", EmptyApplication.class);
-				Lease order = other.getBean(LockRegistry.class).obtain("order:4711").acquire()) {
+				Lease order = shop.getBean(LockRegistry.class).obtain("order:4711").acquire()) {
 			List<Lease> permits = Stream.of(shop, shop, other, other, other)
 				.map(DashboardTests::acquirePermit)
 				.toList();
@@ -88,8 +88,10 @@ class DashboardTests {
 						&& this.browser.findElement(By.id("locks")).getText().contains(order.key()));
 			assertThat(this.browser.findElement(By.cssSelector("#jobs tr[data-key]")).getText()).contains("bank-export",
 					"Connection timed out");
-			await().untilAsserted(() -> assertThat(this.browser.findElement(By.id("locks")).getText())
-				.contains("payment-provider", "5 shared holders", "2 on this instance", "3 on shop@web-2"));
+			await().atMost(Duration.ofMinutes(1))
+				.untilAsserted(() -> assertThat(this.browser.findElement(By.id("locks")).getText())
+					.contains("payment-provider", "5 shared holders", "2 on this instance", "3 on shop@web-2")
+					.doesNotContain("refreshing"));
 			Browser.screenshot(this.browser, "dashboard");
 			Browser.setColorScheme(this.browser, "dark");
 			Browser.screenshot(this.browser, "dashboard-dark");

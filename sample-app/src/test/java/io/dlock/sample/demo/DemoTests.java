@@ -42,7 +42,7 @@ class DemoTests {
 	@BeforeAll
 	static void start(@TempDir Path directory) throws IOException {
 		browser = Browser.start();
-		Browser.setSize(browser, 1260, 990);
+		Browser.setSize(browser, 1140, 990);
 		Browser.setColorScheme(browser, "light");
 		output = directory.resolve("output");
 		ProcessBuilder builder = new ProcessBuilder(Path.of(System.getProperty("java.home"), "bin", "java").toString(),
