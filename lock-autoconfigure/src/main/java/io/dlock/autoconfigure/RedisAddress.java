@@ -6,6 +6,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 
+import org.springframework.data.redis.connection.NamedNode;
 import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.RedisConfiguration.ClusterConfiguration;
 import org.springframework.data.redis.connection.RedisConfiguration.SentinelConfiguration;
@@ -26,8 +27,9 @@ record RedisAddress(String kind, Set<String> nodes, int database) {
 	static RedisAddress of(RedisConfiguration redis) {
 		int database = RedisConfiguration.getDatabaseOrElse(redis, () -> 0);
 		if (redis instanceof SentinelConfiguration sentinels) {
-			return new RedisAddress("the sentinels of " + sentinels.getMaster(), names(sentinels.getSentinels()),
-					database);
+			NamedNode master = sentinels.getMaster();
+			return new RedisAddress("the sentinels of " + ((master != null) ? master.getName() : null),
+					names(sentinels.getSentinels()), database);
 		}
 		if (redis instanceof ClusterConfiguration cluster) {
 			return new RedisAddress("Redis Cluster", names(cluster.getClusterNodes()), database);

@@ -133,7 +133,7 @@ class RedisConnectionConfiguration {
 
 	private static LettuceConnectionFactory create(Supplier<Settings> source, LettuceClientConfigurationBuilder client,
 			ClientOptions options, DlockProperties properties) {
-		RotatingCredentials credentials = new RotatingCredentials(source);
+		RotatingCredentials credentials = new RotatingCredentials(source, properties.connectTimeout());
 		if (credentials.initial().ssl() != null) {
 			client.useSsl();
 		}
@@ -143,8 +143,7 @@ class RedisConnectionConfiguration {
 			commandTimeout = Duration.ofMillis(commandTimeout.toMillis() / 3 + 1);
 		}
 		client.redisCredentialsProviderFactory(credentials)
-			.clientOptions(withRequiredOptions(options, properties)
-				.sslOptions(credentials.sslOptions(properties.connectTimeout()))
+			.clientOptions(withRequiredOptions(options, properties).sslOptions(credentials.sslOptions())
 				.timeoutOptions(TimeoutOptions.enabled(commandTimeout))
 				.build());
 		return new DedicatedConnectionFactory(credentials, client.commandTimeout(commandTimeout).build(),
@@ -176,20 +175,19 @@ class RedisConnectionConfiguration {
 	private static Supplier<Settings> fromProperties(String prefix, DlockProperties bean, Environment environment,
 			ObjectProvider<SslBundles> sslBundles) {
 		SslBundles bundles = sslBundles.getIfAvailable(DefaultSslBundleRegistry::new);
-		Supplier<@Nullable DlockProperties> binding = () -> {
-			try {
-				return Binder.get(environment).bindOrCreate(prefix, DlockProperties.class);
-			}
-			catch (BindException ex) {
-				return null;
-			}
-		};
-		DlockProperties atStartup = binding.get();
-		return () -> {
-			DlockProperties current = binding.get();
-			DlockProperties properties = (current == null || current.equals(atStartup)) ? bean : current;
-			return settings(new PropertiesDlockConnectionDetails(properties, bundles));
-		};
+		Supplier<DlockProperties> binding = () -> Binder.get(environment).bindOrCreate(prefix, DlockProperties.class);
+		try {
+			DlockProperties atStartup = binding.get();
+			return () -> {
+				DlockProperties current = binding.get();
+				return settings(
+						new PropertiesDlockConnectionDetails(current.equals(atStartup) ? bean : current, bundles));
+			};
+		}
+		catch (BindException ex) {
+			// Only the customized binding can read these properties.
+			return () -> settings(new PropertiesDlockConnectionDetails(bean, bundles));
+		}
 	}
 
 	private static SslOptions sslOptions(SslBundle bundle) {

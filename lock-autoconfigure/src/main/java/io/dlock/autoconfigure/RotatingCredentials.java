@@ -6,9 +6,8 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -52,7 +51,10 @@ final class RotatingCredentials implements RedisCredentialsProviderFactory {
 
 	private final Settings initial;
 
-	private final AtomicReference<@Nullable Read> readInProgress = new AtomicReference<>();
+	private final Duration connectTimeout;
+
+	/** The latest read of the source. Guarded by {@code this}. */
+	private @Nullable Read read;
 
 	private volatile Credentials latest;
 
@@ -62,8 +64,9 @@ final class RotatingCredentials implements RedisCredentialsProviderFactory {
 	private volatile @Nullable Object lastProblem;
 
 	/** Reads the source for the first time, and propagates its exceptions. */
-	RotatingCredentials(Supplier<Settings> source) {
+	RotatingCredentials(Supplier<Settings> source, Duration connectTimeout) {
 		this.source = source;
+		this.connectTimeout = connectTimeout;
 		this.initial = source.get();
 		this.latest = Credentials.of(this.initial, null);
 		this.addressInUse = RedisAddress.of(this.initial.redis());
@@ -81,8 +84,8 @@ final class RotatingCredentials implements RedisCredentialsProviderFactory {
 		this.addressInUse = RedisAddress.of(this.initial.redis());
 	}
 
-	SslOptions sslOptions(Duration handshakeTimeout) {
-		return new CurrentSslOptions(handshakeTimeout);
+	SslOptions sslOptions() {
+		return new CurrentSslOptions(this.connectTimeout);
 	}
 
 	@Override
@@ -103,42 +106,44 @@ final class RotatingCredentials implements RedisCredentialsProviderFactory {
 
 	/** Reads the source on a separate thread, because it is application code. */
 	private Credentials refresh() {
-		Read started = new Read(System.nanoTime() + READ_TIMEOUT.toNanos(), new CountDownLatch(1));
-		Read earlier = this.readInProgress.compareAndExchange(null, started);
-		if (earlier == null) {
-			start(started);
-		}
 		try {
-			Read read = (earlier != null) ? earlier : started;
-			boolean unused = read.done().await(read.deadlineNanos() - System.nanoTime(), TimeUnit.NANOSECONDS);
+			Read read = joinOrStartRead();
+			TimeUnit.NANOSECONDS.timedJoin(read.thread(), READ_TIMEOUT.toNanos() - read.ageNanos());
 		}
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
 		}
+		catch (OutOfMemoryError ex) {
+			// The next attempt may get a thread.
+		}
 		return this.latest;
 	}
 
-	private void start(Read read) {
-		try {
-			StoreTimer.newThread("dlock-credentials", () -> run(read)).start();
+	private synchronized Read joinOrStartRead() {
+		if (this.read == null || !this.read.thread().isAlive()) {
+			this.read = new Read(StoreTimer.newThread("dlock-credentials", this::readSource), System.nanoTime());
+			this.read.thread().start();
 		}
-		catch (OutOfMemoryError ex) {
-			this.readInProgress.set(null); // The next attempt may get a thread.
+		else if (this.read.ageNanos() > this.connectTimeout.toNanos()) {
+			TimeoutException hang = new TimeoutException("The source is blocked in the following call");
+			hang.setStackTrace(this.read.thread().getStackTrace());
+			warnOfFailure(hang);
 		}
+		return this.read;
 	}
 
-	private void run(Read read) {
+	private void readSource() {
 		try {
 			update(this.source.get());
 		}
 		catch (RuntimeException ex) {
-			if (isNewProblem(ex.getClass())) {
-				logger.warn("Failed to read the current Redis credentials, so dlock uses the previous ones", ex);
-			}
+			warnOfFailure(ex);
 		}
-		finally {
-			this.readInProgress.set(null);
-			read.done().countDown();
+	}
+
+	private void warnOfFailure(Exception failure) {
+		if (isNewProblem(failure.getClass())) {
+			logger.warn("Failed to read the current Redis credentials, so dlock uses the previous ones", failure);
 		}
 	}
 
@@ -176,7 +181,12 @@ final class RotatingCredentials implements RedisCredentialsProviderFactory {
 			@Nullable RedisCredentialsProviderFactory providers) {
 	}
 
-	private record Read(long deadlineNanos, CountDownLatch done) {
+	private record Read(Thread thread, long startedAtNanos) {
+
+		long ageNanos() {
+			return System.nanoTime() - this.startedAtNanos;
+		}
+
 	}
 
 	private record Login(@Nullable String username, RedisPassword password) {

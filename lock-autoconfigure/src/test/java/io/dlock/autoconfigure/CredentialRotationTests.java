@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 
@@ -68,8 +69,10 @@ class CredentialRotationTests {
 		RedisServer sentinel = withUser(
 				RedisServer.startSentinel("sentinel monitor mymaster 127.0.0.1 " + master.port() + " 1"));
 		TestApplication application = run(() -> {
-			RedisSentinelConfiguration sentinels = new RedisSentinelConfiguration().master("mymaster")
-				.sentinel(sentinel.host(), sentinel.port());
+			RedisSentinelConfiguration sentinels = new RedisSentinelConfiguration().sentinel(sentinel.host(),
+					sentinel.port());
+			// A NamedNode need not implement equals() or toString().
+			sentinels.setMaster("mymaster"::toString);
 			sentinels.setSentinelUsername("app");
 			sentinels.setSentinelPassword(this.password.get());
 			return login(sentinels, this.password.get());
@@ -143,6 +146,22 @@ class CredentialRotationTests {
 	}
 
 	@Test
+	void invalidEnvironmentDoesNotRestorePasswordOfStartup(CapturedOutput output) {
+		RedisServer server = withUser(RedisServer.start());
+		TestApplication application = this.applications
+			.run("dlock.port=" + server.port(), "dlock.username=app", "dlock.password=old")
+			.awaitConnected();
+		Map<String, Object> vault = new ConcurrentHashMap<>(Map.of("dlock.password", "new"));
+		application.context().getEnvironment().getPropertySources().addFirst(new MapPropertySource("vault", vault));
+		rotate(server);
+		assertReconnects(application, server);
+		vault.put("dlock.ttl", "soon");
+		server.cli("CLIENT", "KILL", "USER", "app");
+		await().until(() -> output.getOut().contains("Failed to read the current Redis credentials"));
+		assertReconnects(application, server);
+	}
+
+	@Test
 	void changedAddressIsReportedOnceAndNotFollowed(CapturedOutput output) {
 		RedisServer server = withUser(RedisServer.start());
 		RedisServer other = withUser(RedisServer.start());
@@ -161,7 +180,8 @@ class CredentialRotationTests {
 		RedisServer server = withUser(RedisServer.start());
 		AtomicReference<CompletableFuture<String>> vault = new AtomicReference<>(
 				CompletableFuture.completedFuture("old"));
-		TestApplication application = run(() -> standalone(server, vault.get().join()));
+		this.applications.<DlockConnectionDetails>registerBean(() -> standalone(server, vault.get().join()));
+		TestApplication application = this.applications.run("dlock.connect-timeout=1s").awaitConnected();
 		vault.set(CompletableFuture.failedFuture(new IllegalStateException("sealed")));
 		server.cli("CLIENT", "KILL", "USER", "app");
 		assertReconnects(application, server);
@@ -170,6 +190,7 @@ class CredentialRotationTests {
 		server.cli("CLIENT", "KILL", "USER", "app");
 		assertReconnects(application, server);
 		rotate(server);
+		await().until(() -> output.getOut().contains("The source is blocked"));
 		vault.get().complete("new");
 		assertReconnects(application, server);
 	}
