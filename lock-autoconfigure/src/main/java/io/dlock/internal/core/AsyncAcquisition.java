@@ -93,11 +93,11 @@ public final class AsyncAcquisition {
 	private @Nullable Lease reenter(DefaultDistributedLock lock) {
 		for (Lease candidate : this.held) {
 			if (candidate instanceof LeaseHandle handle && isOpenHandleOf(lock, handle)) {
-				handle.lease().definition.assertCovers(lock.definition());
+				handle.lease().definition().assertCovers(lock.definition());
 				handle.lease().assertHeld();
 				if (lock.definition().isPermit()) {
 					// Nested calls may be concurrent, so each one needs its own permit.
-					handle.lease().definition.assertAdmitsPermit(lock.definition());
+					handle.lease().definition().assertAdmitsPermit(lock.definition());
 					return null;
 				}
 				return LeaseHandle.share(handle.lease());
@@ -107,8 +107,8 @@ public final class AsyncAcquisition {
 	}
 
 	private static boolean isOpenHandleOf(DefaultDistributedLock lock, LeaseHandle handle) {
-		boolean sameRegistry = handle.lease().session.threadLeases == lock.threadLeases();
-		return sameRegistry && handle.key().equals(lock.key()) && !handle.registration.closed;
+		boolean sameRegistry = handle.lease().threadLeases() == lock.threadLeases();
+		return sameRegistry && handle.key().equals(lock.key()) && !handle.isClosed();
 	}
 
 }

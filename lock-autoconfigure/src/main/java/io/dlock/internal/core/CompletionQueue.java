@@ -28,6 +28,8 @@ final class CompletionQueue implements Executor {
 
 	private final Timer timer;
 
+	private final Executor runner;
+
 	/** Guarded by this, as are the remaining fields. */
 	private final Queue<Runnable> waiting = new ArrayDeque<>();
 
@@ -40,10 +42,12 @@ final class CompletionQueue implements Executor {
 	/**
 	 * Creates a queue.
 	 * @param threads runs each task immediately, on a separate thread
+	 * @param runner runs a task on the calling thread and handles its failure
 	 */
-	CompletionQueue(Executor threads, Timer timer) {
+	CompletionQueue(Executor threads, Timer timer, Executor runner) {
 		this.threads = threads;
 		this.timer = timer;
+		this.runner = runner;
 	}
 
 	@Override
@@ -67,7 +71,7 @@ final class CompletionQueue implements Executor {
 
 	private void drain(@Nullable Runnable first) {
 		for (Runnable task = (first != null) ? first : next(); task != null; task = next()) {
-			EventPublisher.runUserCode(task);
+			this.runner.execute(task);
 			Thread.interrupted(); // An interrupt must not affect the next task.
 		}
 	}

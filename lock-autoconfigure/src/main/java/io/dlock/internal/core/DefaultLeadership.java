@@ -2,12 +2,11 @@ package io.dlock.internal.core;
 
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentMap;
+import java.util.function.Consumer;
 
 import io.dlock.FailureReason;
 import io.dlock.Leadership;
 import io.dlock.Lease;
-import io.dlock.internal.core.RegistrySession.Phase;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,8 +22,8 @@ final class DefaultLeadership implements Leadership {
 
 	private final LeaseDefinition definition;
 
-	/** The registry's open leaderships by key, from which this one removes itself. */
-	private final ConcurrentMap<String, DefaultLeadership> leaderships;
+	/** Makes the registry forget this leadership. */
+	private final Consumer<DefaultLeadership> onClose;
 
 	/** Guarded by {@code this}, which is never held while a command is sent. */
 	private @Nullable RegistrySession session;
@@ -39,9 +38,9 @@ final class DefaultLeadership implements Leadership {
 
 	private volatile boolean closed;
 
-	DefaultLeadership(LeaseDefinition definition, ConcurrentMap<String, DefaultLeadership> leaderships) {
+	DefaultLeadership(LeaseDefinition definition, Consumer<DefaultLeadership> onClose) {
 		this.definition = definition;
-		this.leaderships = leaderships;
+		this.onClose = onClose;
 	}
 
 	@Override
@@ -67,7 +66,7 @@ final class DefaultLeadership implements Leadership {
 	}
 
 	private void campaign(RegistrySession session) {
-		Waiter candidate = new Waiter(this.definition, Waiter.NO_TIMEOUT, session);
+		Waiter candidate = session.createWaiter(this.definition, Waiter.NO_TIMEOUT);
 		synchronized (this) {
 			if (this.session != session || !isCandidate(session)) {
 				return;
@@ -88,14 +87,15 @@ final class DefaultLeadership implements Leadership {
 	}
 
 	private boolean isCandidate(RegistrySession session) {
-		return !this.closed && session.phase == Phase.RUNNING;
+		return !this.closed && session.isRunning();
 	}
 
 	private void onElected(RegistrySession session, HeldLease lease) {
 		this.handle = new LeaseHandle(lease);
-		session.log(() -> logger.info("This instance became the leader for '{}' with token {}", key(),
-				lease.fencingToken()));
-		CompletableFuture<?> unused = lease.endPublished.thenRun(() -> {
+		session.events()
+			.log(() -> logger.info("This instance became the leader for '{}' with token {}", key(),
+					lease.fencingToken()));
+		lease.afterEndPublished(() -> {
 			if (lease.isReleased()) { // A loss is logged by the lease.
 				logger.info("This instance resigned as the leader for '{}'", key());
 			}
@@ -109,7 +109,7 @@ final class DefaultLeadership implements Leadership {
 
 	@Override
 	public void close() {
-		this.leaderships.remove(key(), this);
+		this.onClose.accept(this);
 		this.closed = true;
 		withdraw();
 		LeaseHandle current = this.handle;

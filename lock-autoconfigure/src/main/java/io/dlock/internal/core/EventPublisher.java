@@ -36,12 +36,14 @@ final class EventPublisher implements Executor {
 
 	private final AtomicInteger pendingTasks = new AtomicInteger();
 
+	private final DeferredActions logQueue = new DeferredActions();
+
 	EventPublisher(LockRegistry registry, List<Consumer<LockEvent>> listeners, ExecutorService executor, Timer timer) {
 		this.registry = registry;
 		this.listeners = listeners;
 		this.executor = executor;
 		this.timer = timer;
-		this.completions = new CompletionQueue(this, timer);
+		this.completions = new CompletionQueue(this, timer, EventPublisher::runUserCode);
 	}
 
 	/** Creates the default pool. After its shutdown, each task gets a new thread. */
@@ -74,6 +76,14 @@ final class EventPublisher implements Executor {
 	}
 
 	/**
+	 * Runs a log statement on an event thread, because appenders may block. Statements
+	 * run one at a time, so a blocked appender ties up only one thread.
+	 */
+	void log(Runnable statement) {
+		execute(() -> this.logQueue.defer(statement));
+	}
+
+	/**
 	 * Returns the executor for the results of asynchronous acquisitions and releases,
 	 * which arrive in bursts. Unlike a loss, they may wait briefly for a thread.
 	 */
@@ -87,7 +97,7 @@ final class EventPublisher implements Executor {
 		}
 		catch (OutOfMemoryError ex) {
 			logger.error("Failed to start a thread for lock event listeners. Retrying", ex);
-			this.timer.schedule(RegistrySession.RETRY_DELAY_NANOS, () -> submit(task));
+			this.timer.schedule(LeaseSettings.RETRY_DELAY_NANOS, () -> submit(task));
 		}
 	}
 

@@ -5,7 +5,6 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 
 import io.dlock.LockKind;
-import io.dlock.internal.core.RegistrySession.Phase;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -54,15 +53,15 @@ final class GracefulShutdown {
 	void finishWork() {
 		logWorkInProgress();
 		awaitWorkDuringGracePeriod();
-		cancelWaiters();
+		this.session.cancelWaiters();
 		// A waiter may have been granted its lock just before it was cancelled.
 		awaitWorkDuringGracePeriod();
 		if (this.interrupted || System.nanoTime() - this.gracePeriodEnd >= 0) {
 			leasesInUse().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
 			await(this::isWorkFinished);
 		}
-		await(this.session.events::isIdle);
-		limitWaits(Math.max(this.gracePeriod.toNanos(), this.timeout.toNanos()));
+		await(this.session.events()::isIdle);
+		this.session.limitWaits(Math.max(this.gracePeriod.toNanos(), this.timeout.toNanos()));
 		restoreInterrupt();
 	}
 
@@ -73,20 +72,20 @@ final class GracefulShutdown {
 	void stop() {
 		logWorkInProgress();
 		awaitWorkDuringGracePeriod();
-		this.session.phase = Phase.CLOSED;
-		cancelWaiters();
+		this.session.rejectNewWaiters();
+		this.session.cancelWaiters();
 		// A waiter may have been granted its lock just before it was cancelled.
 		awaitWorkDuringGracePeriod();
 		this.session.leases().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
 		await(this::isWorkFinished);
-		await(this.session.releaseRetrier::isIdle);
+		await(this.session.releaseRetrier()::isIdle);
 		awaitJobOutcomes();
-		if (this.session.releaseRetrier.hasPendingLeases()) {
+		if (this.session.releaseRetrier().hasPendingLeases()) {
 			logger.warn("{} did not confirm the release of all locks. They will expire after their TTL",
 					this.session.storeDescription());
 		}
-		await(this.session.events::isIdle);
-		if (!this.session.events.isIdle()) {
+		await(this.session.events()::isIdle);
+		if (!this.session.events().isIdle()) {
 			logger.warn("Lock event listeners did not finish within {} ms", this.timeout.toMillis());
 		}
 		this.session.close();
@@ -100,11 +99,11 @@ final class GracefulShutdown {
 	 * that succeeded.
 	 */
 	private void awaitJobOutcomes() {
-		ReleaseRetrier releases = this.session.releaseRetrier;
+		ReleaseRetrier releases = this.session.releaseRetrier();
 		if (releases.hasPendingOutcomes() && !this.interrupted) {
 			long now = System.nanoTime();
 			long limitNanos = Math.min(this.gracePeriodEnd - now,
-					this.session.outageTracker.maxReconnectTime().toNanos());
+					this.session.outageTracker().maxReconnectTime().toNanos());
 			await(() -> !releases.hasPendingOutcomes(), now + limitNanos);
 		}
 		if (releases.hasPendingOutcomes()) {
@@ -114,30 +113,13 @@ final class GracefulShutdown {
 		}
 	}
 
-	private void cancelWaiters() {
-		this.session.stateMachines.values().forEach(LockStateMachine::cancelWaiters);
-	}
-
-	/**
-	 * Keeps cancelling waits that last longer than the limit. Otherwise a background loop
-	 * that waits for a lock held elsewhere would block a destruction callback that joins
-	 * its thread.
-	 */
-	private void limitWaits(long limitNanos) {
-		if (this.session.phase != Phase.CLOSED) {
-			this.session.stateMachines.values()
-				.forEach((stateMachine) -> stateMachine.cancelWaitersOlderThan(limitNanos));
-			this.session.timer.schedule(RegistrySession.RETRY_DELAY_NANOS, () -> limitWaits(limitNanos));
-		}
-	}
-
 	/**
 	 * Returns the leases under which other threads may be working, except leaderships.
 	 */
 	private List<HeldLease> leasesInUse() {
 		return this.session.leases()
 			.stream()
-			.filter((lease) -> lease.definition.kind() != LockKind.LEADERSHIP && !this.session.isStartupLease(lease))
+			.filter((lease) -> lease.definition().kind() != LockKind.LEADERSHIP && !this.session.isStartupLease(lease))
 			.filter((lease) -> lease.isUsedOutside(this.shutdownThreadId))
 			.toList();
 	}
@@ -148,7 +130,7 @@ final class GracefulShutdown {
 
 	private void logWorkInProgress() {
 		List<String> locks = leasesInUse().stream()
-			.map((lease) -> "'%s' (%s)".formatted(lease.key(), lease.acquiredBy))
+			.map((lease) -> "'%s' (%s)".formatted(lease.key(), lease.acquiredBy()))
 			.toList();
 		if (!this.gracePeriod.isZero() && !locks.isEmpty()) {
 			logger.info("Graceful shutdown is waiting up to {} s for these locks to be released: {}",

@@ -27,9 +27,11 @@ final class LeaseHandle implements Lease, LeaseControl {
 
 	private static final Logger logger = LoggerFactory.getLogger(LeaseHandle.class);
 
+	private static final Cleaner cleaner = Cleaner.create();
+
 	private final HeldLease lease;
 
-	final Registration registration;
+	private final Registration registration;
 
 	private final Cleaner.Cleanable leakDetector;
 
@@ -37,12 +39,12 @@ final class LeaseHandle implements Lease, LeaseControl {
 	private final Collection<Consumer<LossReason>> lossListeners = new ConcurrentLinkedQueue<>();
 
 	/** The hold count beyond the first entry. Confined to the owning thread. */
-	int reentries;
+	private int reentries;
 
 	/**
 	 * The unit of work that entered the lock, if known. Confined to the owning thread.
 	 */
-	@Nullable Object unitOfWork;
+	private @Nullable Object unitOfWork;
 
 	/** The number of callbacks that are running. Confined to the owning thread. */
 	private int callbacks;
@@ -52,13 +54,20 @@ final class LeaseHandle implements Lease, LeaseControl {
 
 	/** Creates the first handle of a lease, for the waiter that acquired it. */
 	LeaseHandle(HeldLease lease) {
-		this(lease, lease.initialRegistration);
+		this(lease, lease.initialRegistration());
 	}
 
 	private LeaseHandle(HeldLease lease, Registration registration) {
 		this.lease = lease;
 		this.registration = registration;
-		this.leakDetector = RegistrySession.cleaner.register(this, registration);
+		this.leakDetector = cleaner.register(this, registration);
+	}
+
+	/**
+	 * Starts the cleaner's thread now, so that the first acquisition does not have to.
+	 */
+	static void startLeakDetection() {
+		// Initializing this class is all that it takes.
 	}
 
 	/** Returns an additional handle, or {@code null} if the last one has been closed. */
@@ -69,12 +78,35 @@ final class LeaseHandle implements Lease, LeaseControl {
 
 	/** Records the current thread as the user of this handle, and returns the handle. */
 	LeaseHandle ownedByCurrentThread() {
-		this.registration.threadId = Thread.currentThread().getId();
+		this.registration.assignToCurrentThread();
 		return this;
 	}
 
 	HeldLease lease() {
 		return this.lease;
+	}
+
+	// Called by ThreadLeases on the owning thread
+
+	void enterIn(@Nullable Object unitOfWork) {
+		this.unitOfWork = unitOfWork;
+	}
+
+	boolean wasEnteredIn(Object unitOfWork) {
+		return this.unitOfWork == unitOfWork;
+	}
+
+	void reenter() {
+		this.reentries++;
+	}
+
+	/** Undoes one {@link #reenter()}, or returns {@code false} if there is none left. */
+	boolean exitReentry() {
+		if (this.reentries == 0) {
+			return false;
+		}
+		this.reentries--;
+		return true;
 	}
 
 	<T, E extends Exception> T runCallback(LockedCallable<T, E> work) throws E {
@@ -96,7 +128,9 @@ final class LeaseHandle implements Lease, LeaseControl {
 		return this.disowned;
 	}
 
-	private boolean isClosed() {
+	// Callable from any thread
+
+	boolean isClosed() {
 		return this.registration.closed;
 	}
 
@@ -147,7 +181,7 @@ final class LeaseHandle implements Lease, LeaseControl {
 
 	@Override
 	public void detachFromThread() {
-		this.registration.threadId = Registration.ANY_THREAD;
+		this.registration.detachFromThread();
 	}
 
 	@Override
@@ -194,7 +228,7 @@ final class LeaseHandle implements Lease, LeaseControl {
 			return;
 		}
 		try {
-			this.lease.session.threadLeases.bindToTransaction(this.lease, this.lease.definition);
+			this.lease.threadLeases().bindToTransaction(this.lease, this.lease.definition());
 		}
 		catch (RuntimeException | Error ex) {
 			discard();
@@ -233,27 +267,43 @@ final class LeaseHandle implements Lease, LeaseControl {
 	 */
 	static final class Registration implements Runnable {
 
-		static final long ANY_THREAD = 0;
+		private static final long ANY_THREAD = 0;
 
 		private final HeldLease lease;
 
 		/** The thread that uses the handle, so that a shutdown never waits for itself. */
-		volatile long threadId;
+		private volatile long threadId;
 
-		volatile boolean closed;
+		private volatile boolean closed;
 
 		Registration(HeldLease lease) {
 			this.lease = lease;
 		}
 
+		private void assignToCurrentThread() {
+			this.threadId = Thread.currentThread().getId();
+		}
+
+		private void detachFromThread() {
+			this.threadId = ANY_THREAD;
+		}
+
+		boolean isOwnedBy(long threadId) {
+			return this.threadId == threadId;
+		}
+
+		/** Called by the lease, atomically with the removal of this registration. */
+		void markClosed() {
+			this.closed = true;
+		}
+
 		@Override
 		public void run() {
-			if (this.lease.unregister(this) && !this.lease.hasEnded()) {
-				this.lease.leaked = true;
+			if (this.lease.abandon(this)) {
 				logger.warn("Lock leak detected: '{}' (token {}) was acquired by {} and never released. It stays held"
 						+ " because its work may still be running. Use try-with-resources, or LockRegistry.joinElection()"
 						+ " to hold a lock permanently", this.lease.key(), this.lease.fencingToken(),
-						this.lease.acquiredBy);
+						this.lease.acquiredBy());
 			}
 		}
 

@@ -1,6 +1,7 @@
 package io.dlock.internal.core;
 
 import java.time.Duration;
+import java.util.concurrent.TimeUnit;
 
 /**
  * The settings of a registry.
@@ -12,4 +13,8 @@ import java.time.Duration;
  * @param commandTimeout how long the store may take to respond to a command
  */
 public record LeaseSettings(String instanceId, Duration ttl, Duration commandTimeout) {
+
+	/** The delay before a failed operation is retried, which is not configurable. */
+	static final long RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
 }

@@ -10,6 +10,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.internal.store.CommandNotSentException;
@@ -57,7 +58,15 @@ final class OutageTracker {
 
 	private static final Logger logger = LoggerFactory.getLogger(OutageTracker.class);
 
-	private final RegistrySession session;
+	private final StoreClient store;
+
+	private final LeaseSettings settings;
+
+	private final Timer timer;
+
+	private final EventPublisher events;
+
+	private final Consumer<GrantId> probeReleaser;
 
 	/** The current outages by server. */
 	private final Map<String, Outage> outages = new ConcurrentHashMap<>();
@@ -70,9 +79,18 @@ final class OutageTracker {
 	/** The latest recovery, or null before the first connection. */
 	private final AtomicReference<@Nullable Recovery> recovery = new AtomicReference<>();
 
-	OutageTracker(RegistrySession session) {
-		this.session = session;
-		this.initialConnectEndedAt = session.now() + MAX_INITIAL_CONNECT_NANOS;
+	/**
+	 * Creates a tracker.
+	 * @param probeReleaser releases a probe lock once it has been granted
+	 */
+	OutageTracker(StoreClient store, LeaseSettings settings, Timer timer, EventPublisher events,
+			Consumer<GrantId> probeReleaser) {
+		this.store = store;
+		this.settings = settings;
+		this.timer = timer;
+		this.events = events;
+		this.probeReleaser = probeReleaser;
+		this.initialConnectEndedAt = timer.nanoTime() + MAX_INITIAL_CONNECT_NANOS;
 	}
 
 	// Events
@@ -80,14 +98,14 @@ final class OutageTracker {
 	void connected() {
 		endInitialConnect();
 		// An instance that has just started cannot know whether an outage preceded it.
-		recordRecovery(this.connectedOnce ? 0 : this.session.maxReconnectBackoff().toNanos());
+		recordRecovery(this.connectedOnce ? 0 : this.store.maxReconnectBackoff().toNanos());
 		this.connectedOnce = true;
 	}
 
 	/** Records that the connection was lost or could not be opened. */
 	void disconnected(Throwable cause) {
 		endInitialConnect();
-		recordOutage(this.session.instanceId, cause);
+		recordOutage(this.store.instanceId(), cause);
 	}
 
 	/**
@@ -117,27 +135,27 @@ final class OutageTracker {
 	}
 
 	private void endInitialConnect() {
-		long now = this.session.now();
+		long now = this.timer.nanoTime();
 		if (now - this.initialConnectEndedAt < 0) {
 			this.initialConnectEndedAt = now;
 		}
 	}
 
 	private void recordOutage(String key, Throwable cause) {
-		String server = this.session.server(key);
-		long startedAt = this.session.now();
+		String server = this.store.server(key);
+		long startedAt = this.timer.nanoTime();
 		Outage outage = new Outage(cause);
 		Outage existing = this.outages.putIfAbsent(server, outage);
 		if (existing != null) {
-			existing.cause = cause;
+			existing.onCommandFailed(cause);
 			return;
 		}
 		// The first closing brace ends the Redis hash tag, so the probe reaches the
 		// server of the key, and the instance ID keeps it uncontended. All attempts
 		// share one grant ID. Otherwise a grant that replicas did not confirm would make
 		// the next attempt respond "held", and end the outage.
-		GrantId probeId = this.session.nextGrantId(key + "}" + this.session.instanceId + PROBE_SUFFIX);
-		this.session.timer.schedule(0, () -> probe(server, outage, probeId, startedAt));
+		GrantId probeId = this.store.nextGrantId(key + "}" + this.store.instanceId() + PROBE_SUFFIX);
+		this.timer.schedule(0, () -> probe(server, outage, probeId, startedAt));
 	}
 
 	/**
@@ -145,24 +163,23 @@ final class OutageTracker {
 	 * @param measuredUntil the time up to which the outage has been measured
 	 */
 	private void probe(String server, Outage outage, GrantId probeId, long measuredUntil) {
-		Duration ttl = this.session.settings.ttl();
+		Duration ttl = this.settings.ttl();
 		AcquireRequest command = new AcquireRequest(probeId, ttl, 0, null, null);
-		this.session.send((store) -> store.acquire(command)).whenComplete((result, failure) -> {
-			long now = this.session.now();
+		this.store.send((store) -> store.acquire(command)).whenComplete((result, failure) -> {
+			long now = this.timer.nanoTime();
 			// An attempt only exceeds three timeouts if this process was paused, which
 			// must not count as part of the outage.
-			long maxAttemptNanos = 3 * this.session.settings.commandTimeout().toNanos();
-			long durationNanos = outage.durationNanos + Math.min(now - measuredUntil, maxAttemptNanos);
-			outage.durationNanos = durationNanos;
+			long maxAttemptNanos = 3 * this.settings.commandTimeout().toNanos();
+			outage.extend(Math.min(now - measuredUntil, maxAttemptNanos));
 			if (failure == null) {
 				endOutage(server, outage, probeId);
 				return;
 			}
 			if (unwrap(failure) instanceof CommandNotSentException notSent && notSent.isDenied()) {
-				outage.denied = true;
+				outage.onCredentialsDenied();
 			}
 			warnIfDue(server, outage);
-			this.session.timer.schedule(RegistrySession.RETRY_DELAY_NANOS, () -> probe(server, outage, probeId, now));
+			this.timer.schedule(LeaseSettings.RETRY_DELAY_NANOS, () -> probe(server, outage, probeId, now));
 		});
 	}
 
@@ -175,9 +192,9 @@ final class OutageTracker {
 		String reason = outage.reason();
 		if (outage.durationNanos >= outage.nextWarningNanos && outage.markLogged(reason)) {
 			if (this.connectedOnce) {
-				outage.nextWarningNanos = outage.durationNanos + LOG_INTERVAL_NANOS;
+				outage.postponeNextWarning();
 			}
-			this.session.log(() -> logger.warn(
+			this.events.log(() -> logger.warn(
 					"{} is unavailable ({}). Retrying; a lock that cannot be renewed within its TTL is lost", server,
 					reason));
 		}
@@ -186,15 +203,15 @@ final class OutageTracker {
 	private void endOutage(String server, Outage outage, GrantId probeId) {
 		recordRecovery(backoffAfter(outage));
 		this.outages.remove(server);
-		this.session.releaseRetrier.prepareRelease(probeId, null, this.session.settings.ttl()).run();
+		this.probeReleaser.accept(probeId);
 		if (!outage.loggedReasons.isEmpty()) {
-			this.session.log(() -> logger.info("{} is available again after {} ms", server,
+			this.events.log(() -> logger.info("{} is available again after {} ms", server,
 					TimeUnit.NANOSECONDS.toMillis(outage.durationNanos)));
 		}
 	}
 
 	private void recordRecovery(long backoffNanos) {
-		Recovery latest = new Recovery(this.session.now(), backoffNanos);
+		Recovery latest = new Recovery(this.timer.nanoTime(), backoffNanos);
 		this.recovery.updateAndGet((earlier) -> (earlier != null) ? earlier.followedBy(latest) : latest);
 	}
 
@@ -203,7 +220,7 @@ final class OutageTracker {
 	 * doubles with each attempt never exceeds the time that has already passed.
 	 */
 	private long backoffAfter(Outage outage) {
-		long max = this.session.maxReconnectBackoff().toNanos();
+		long max = this.store.maxReconnectBackoff().toNanos();
 		if (outage.denied) {
 			max = Math.max(max, MAX_DENIAL_BACKOFF.toNanos());
 		}
@@ -217,44 +234,46 @@ final class OutageTracker {
 	}
 
 	/**
-	 * Returns how long the store has had to respond since the given time. The first
-	 * connection attempt does not count, because a slow machine can need seconds to load
-	 * the client.
+	 * Returns what remains of the command timeout since the given time, which may be
+	 * negative. The first connection attempt does not count, because a slow machine can
+	 * need seconds to load the client.
 	 */
-	long responseWaitNanos(long since) {
-		long now = this.session.now();
-		return Math.max(0, Math.min(now - since, now - this.initialConnectEndedAt));
+	long untilCommandTimeoutNanos(long since) {
+		long now = this.timer.nanoTime();
+		long waitedNanos = Math.max(0, Math.min(now - since, now - this.initialConnectEndedAt));
+		return this.settings.commandTimeout().toNanos() - waitedNanos;
 	}
 
 	/** Returns how long the server of a key has been unavailable, or zero. */
 	long outageNanos(String key) {
-		Outage outage = this.outages.get(this.session.server(key));
+		Outage outage = this.outages.get(this.store.server(key));
 		return (outage != null) ? outage.durationNanos : 0;
 	}
 
 	/** Returns the longest time that this instance may need to reconnect and write. */
 	Duration maxReconnectTime() {
-		return this.session.settings.commandTimeout()
+		return this.settings.commandTimeout()
 			.multipliedBy(TIMEOUTS_TO_RECONNECT)
-			.plus(this.session.maxReconnectBackoff());
+			.plus(this.store.maxReconnectBackoff());
 	}
 
 	/** See {@link InternalRegistry#reconnectWindow}. */
 	Duration reconnectWindow(String key, Duration longestOutage) {
-		long attemptNanos = TIMEOUTS_TO_RECONNECT * this.session.settings.commandTimeout().toNanos();
+		long attemptNanos = TIMEOUTS_TO_RECONNECT * this.settings.commandTimeout().toNanos();
 		// The outage is read first, because its recovery is recorded before its removal.
-		boolean unavailable = this.outages.containsKey(this.session.server(key));
+		boolean unavailable = this.outages.containsKey(this.store.server(key));
 		Recovery last = this.recovery.get();
 		if (unavailable || last == null) {
 			return Duration.ofNanos(attemptNanos);
 		}
 		long backoffNanos = Math.min(last.backoffNanos(), Math.max(0, TimeUnit.NANOSECONDS.convert(longestOutage)));
-		return ReleaseRetrier.remaining(Duration.ofNanos(attemptNanos + backoffNanos), this.session.now() - last.at());
+		long elapsedNanos = this.timer.nanoTime() - last.at();
+		return Duration.ofNanos(Math.max(0, attemptNanos + backoffNanos - elapsedNanos));
 	}
 
 	/** Returns the current outage that started first, if there is one. */
 	@Nullable Outage longestOutage() {
-		return this.outages.values().stream().min(Comparator.comparing((outage) -> outage.since)).orElse(null);
+		return this.outages.values().stream().min(Comparator.comparing(Outage::since)).orElse(null);
 	}
 
 	/**
@@ -266,7 +285,7 @@ final class OutageTracker {
 		if (failure instanceof CorruptLockDataException) {
 			return new LockStoreUnavailableException(prefix + failure.getMessage(), failure);
 		}
-		String server = this.session.server(key);
+		String server = this.store.server(key);
 		Outage outage = this.outages.get(server);
 		if (outage != null) {
 			return new LockStoreUnavailableException(
@@ -299,7 +318,7 @@ final class OutageTracker {
 	/** An ongoing outage of one server. */
 	static final class Outage {
 
-		final Instant since = Instant.now();
+		private final Instant since = Instant.now();
 
 		/** The duration up to the last probe, excluding process pauses. */
 		private volatile long durationNanos;
@@ -317,6 +336,28 @@ final class OutageTracker {
 
 		private Outage(Throwable cause) {
 			this.cause = cause;
+		}
+
+		private void onCommandFailed(Throwable cause) {
+			this.cause = cause;
+		}
+
+		private void onCredentialsDenied() {
+			this.denied = true;
+		}
+
+		/** Called after each probe. The probes of one outage never overlap. */
+		private void extend(long nanos) {
+			long extended = this.durationNanos + nanos;
+			this.durationNanos = extended;
+		}
+
+		private void postponeNextWarning() {
+			this.nextWarningNanos = this.durationNanos + LOG_INTERVAL_NANOS;
+		}
+
+		Instant since() {
+			return this.since;
 		}
 
 		String reason() {

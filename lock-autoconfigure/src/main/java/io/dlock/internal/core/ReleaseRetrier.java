@@ -22,7 +22,13 @@ final class ReleaseRetrier {
 	/** The backoff limit, which protects the store from a backlog in a long outage. */
 	private static final long MAX_RETRY_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-	private final RegistrySession session;
+	private final StoreClient store;
+
+	private final OutageTracker outageTracker;
+
+	private final Timer timer;
+
+	private final Duration defaultTtl;
 
 	private final AtomicInteger pendingReleases = new AtomicInteger();
 
@@ -32,8 +38,11 @@ final class ReleaseRetrier {
 	/** The pending releases that carry metadata, such as the outcome of a job. */
 	private final AtomicInteger pendingOutcomes = new AtomicInteger();
 
-	ReleaseRetrier(RegistrySession session) {
-		this.session = session;
+	ReleaseRetrier(StoreClient store, OutageTracker outageTracker, Timer timer, Duration defaultTtl) {
+		this.store = store;
+		this.outageTracker = outageTracker;
+		this.timer = timer;
+		this.defaultTtl = defaultTtl;
 	}
 
 	/**
@@ -52,7 +61,7 @@ final class ReleaseRetrier {
 		if (request.metadata() != null) {
 			this.pendingOutcomes.incrementAndGet();
 		}
-		long startedAt = this.session.now();
+		long startedAt = this.timer.nanoTime();
 		return () -> attempt(request, startedAt, ttl, endsLease, attempted);
 	}
 
@@ -61,16 +70,21 @@ final class ReleaseRetrier {
 		return prepareRelease(new ReleaseRequest(id, Duration.ZERO, metadata), ttl, false, new CompletableFuture<>());
 	}
 
+	/** Registers the release of a grant that no lease uses, and whose TTL is unknown. */
+	Runnable prepareRelease(GrantId id) {
+		return prepareRelease(id, null, this.defaultTtl);
+	}
+
 	private void attempt(ReleaseRequest request, long startedAt, Duration ttl, boolean endsLease,
 			CompletableFuture<Void> attempted) {
-		Duration retention = remaining(request.retention(), this.session.now() - startedAt);
+		Duration retention = remaining(request.retention(), this.timer.nanoTime() - startedAt);
 		ReleaseRequest command = new ReleaseRequest(request.id(), retention, request.metadata());
-		CompletionStage<?> unused = this.session.send((store) -> store.release(command))
+		CompletionStage<?> unused = this.store.send((store) -> store.release(command))
 			.whenComplete((result, failure) -> {
-				Throwable cause = this.session.outageTracker.recordFailure(request.id().key(), failure);
-				long elapsedNanos = this.session.now() - startedAt;
+				Throwable cause = this.outageTracker.recordFailure(request.id().key(), failure);
+				long elapsedNanos = this.timer.nanoTime() - startedAt;
 				if (cause != null && shouldRetry(request, cause, elapsedNanos, ttl)) {
-					this.session.timer.schedule(retryDelayNanos(request, elapsedNanos),
+					this.timer.schedule(retryDelayNanos(request, elapsedNanos),
 							() -> attempt(request, startedAt, ttl, endsLease, attempted));
 				}
 				else {
@@ -106,9 +120,9 @@ final class ReleaseRetrier {
 	 */
 	private static long retryDelayNanos(ReleaseRequest request, long elapsedNanos) {
 		if (request.metadata() != null) {
-			return RegistrySession.RETRY_DELAY_NANOS;
+			return LeaseSettings.RETRY_DELAY_NANOS;
 		}
-		return Math.max(RegistrySession.RETRY_DELAY_NANOS, Math.min(elapsedNanos / 4, MAX_RETRY_DELAY_NANOS));
+		return Math.max(LeaseSettings.RETRY_DELAY_NANOS, Math.min(elapsedNanos / 4, MAX_RETRY_DELAY_NANOS));
 	}
 
 	/** Returns whether every release has been confirmed or abandoned. */

@@ -21,7 +21,7 @@ public final class RetainedLeases {
 	public static LeaseGroup retain(List<Lease> leases) {
 		List<Lease> retained = new ArrayList<>();
 		for (Lease lease : leases) {
-			if (lease instanceof LeaseHandle handle && !handle.registration.closed) {
+			if (lease instanceof LeaseHandle handle && !handle.isClosed()) {
 				Lease additional = LeaseHandle.share(handle.lease());
 				if (additional != null) {
 					retained.add(additional);
@@ -33,15 +33,13 @@ public final class RetainedLeases {
 
 	/** Returns whether a lease of the group has been closed. It may also be lost. */
 	public static boolean isClosed(LeaseGroup group) {
-		return group.leases()
-			.stream()
-			.anyMatch((lease) -> lease instanceof LeaseHandle handle && handle.registration.closed);
+		return group.leases().stream().anyMatch((lease) -> lease instanceof LeaseHandle handle && handle.isClosed());
 	}
 
 	/** Returns the leases that are not permits. */
 	public static List<Lease> withoutPermits(List<Lease> leases) {
 		return leases.stream()
-			.filter((lease) -> !(lease instanceof LeaseHandle handle && handle.lease().definition.isPermit()))
+			.filter((lease) -> !(lease instanceof LeaseHandle handle && handle.lease().definition().isPermit()))
 			.toList();
 	}
 

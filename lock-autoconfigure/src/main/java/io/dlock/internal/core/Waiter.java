@@ -11,6 +11,7 @@ import java.util.function.Function;
 import io.dlock.FailureReason;
 import io.dlock.LockException;
 import io.dlock.LockKind;
+import io.dlock.LockRegistryClosedException;
 import io.dlock.LockTimeoutException;
 import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockListeningEvent;
@@ -27,7 +28,7 @@ import org.slf4j.LoggerFactory;
  * held, {@link #waitStarted} completes, and the attempt continues for the rest of the
  * wait timeout.
  */
-final class Waiter extends CompletableFuture<Waiter.Outcome> {
+final class Waiter {
 
 	static final long NO_TIMEOUT = Long.MAX_VALUE;
 
@@ -39,28 +40,36 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 
 	private static final Logger logger = LoggerFactory.getLogger(Waiter.class);
 
-	final LeaseDefinition definition;
+	private final LeaseDefinition definition;
 
-	final long createdAt;
+	private final long createdAt;
 
-	final String threadName = Thread.currentThread().getName();
+	private final String threadName = Thread.currentThread().getName();
 
 	/**
 	 * Completes with an event when the lock turns out to be held, or with {@code null} if
 	 * the outcome is known before that.
 	 */
-	final CompletableFuture<@Nullable LockListeningEvent> waitStarted = new CompletableFuture<>();
+	private final CompletableFuture<@Nullable LockListeningEvent> waitStarted = new CompletableFuture<>();
+
+	private final CompletableFuture<Outcome> result = new CompletableFuture<>();
 
 	/** Set when this waiter is enqueued. */
-	@Nullable LockStateMachine stateMachine;
+	private @Nullable LockStateMachine stateMachine;
 
 	/**
 	 * Whether the timeout has elapsed and only a final poll is outstanding. Guarded by
 	 * the state machine.
 	 */
-	boolean timedOut;
+	private boolean awaitingFinalPoll;
 
-	private final RegistrySession session;
+	private final Timer timer;
+
+	private final EventPublisher events;
+
+	private final OutageTracker outageTracker;
+
+	private final ThreadLeases threadLeases;
 
 	/** How long to wait for the holder. Zero or less for a single attempt. */
 	private final long timeoutNanos;
@@ -78,14 +87,18 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 	 * transaction, which can be rolled back, an untimed wait therefore fails at the
 	 * deadlock threshold. Elsewhere it continues, as with a JDK lock, and logs a warning.
 	 */
-	Waiter(LeaseDefinition definition, long timeoutNanos, RegistrySession session) {
+	Waiter(LeaseDefinition definition, long timeoutNanos, Timer timer, EventPublisher events,
+			OutageTracker outageTracker, ThreadLeases threadLeases) {
 		this.definition = definition;
-		this.session = session;
-		this.createdAt = session.now();
+		this.timer = timer;
+		this.events = events;
+		this.outageTracker = outageTracker;
+		this.threadLeases = threadLeases;
+		this.createdAt = timer.nanoTime();
 		boolean mayDeadlock = timeoutNanos == NO_TIMEOUT && !isLeadership();
-		this.implicitTimeout = mayDeadlock && session.threadLeases.isInTransaction();
+		this.implicitTimeout = mayDeadlock && threadLeases.isInTransaction();
 		this.timeoutNanos = this.implicitTimeout ? deadlockThresholdNanos() : timeoutNanos;
-		this.heldKeys = mayDeadlock ? session.threadLeases.deadlockCandidates() : List.of();
+		this.heldKeys = mayDeadlock ? threadLeases.deadlockCandidates() : List.of();
 	}
 
 	private long deadlockThresholdNanos() {
@@ -96,7 +109,37 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 		return this.definition.kind() == LockKind.LEADERSHIP;
 	}
 
+	LeaseDefinition definition() {
+		return this.definition;
+	}
+
+	long createdAt() {
+		return this.createdAt;
+	}
+
+	String threadName() {
+		return this.threadName;
+	}
+
 	// Called by the state machine during a transition
+
+	void onEnqueued(LockStateMachine stateMachine) {
+		this.stateMachine = stateMachine;
+	}
+
+	/** Returns whether the first stage is over. */
+	boolean hasWaitStarted() {
+		return this.waitStarted.isDone();
+	}
+
+	/** Keeps this waiter for one more response although its timeout has elapsed. */
+	void awaitFinalPoll() {
+		this.awaitingFinalPoll = true;
+	}
+
+	boolean isAwaitingFinalPoll() {
+		return this.awaitingFinalPoll;
+	}
 
 	/** Returns whether this waiter waits for a held lock, unlike {@code tryLock()}. */
 	boolean canWait() {
@@ -116,13 +159,18 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 	/** Starts the wait for the holder, the first time that the holder is known. */
 	void onQueued(@Nullable String holder, int position) {
 		if (holder != null && !this.waitStarted.isDone() && canWait()) {
-			this.waitStarted.complete(new LockListeningEvent(this.session.events.registry(), this.definition.key(),
+			this.waitStarted.complete(new LockListeningEvent(this.events.registry(), this.definition.key(),
 					this.definition.kind(), holder, position));
 		}
 	}
 
+	/** Creates the lease for this waiter, which takes the next token of the grant. */
+	HeldLease createLease(LockStateMachine stateMachine, Grant grant) {
+		return new HeldLease(stateMachine, grant, this, this.timer, this.events, this.threadLeases);
+	}
+
 	void finish(Outcome outcome) {
-		complete(outcome);
+		this.result.complete(outcome);
 		this.waitStarted.complete(null);
 	}
 
@@ -137,7 +185,7 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 		enforceResponseTimeout();
 		try {
 			onWaitStarted(interruptible ? this.waitStarted.get() : this.waitStarted.join());
-			Outcome unused = interruptible ? get() : join();
+			Outcome unused = interruptible ? this.result.get() : this.result.join();
 		}
 		catch (InterruptedException ex) {
 			interrupted = true;
@@ -146,7 +194,7 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 		catch (ExecutionException impossible) {
 			throw new IllegalStateException(impossible);
 		}
-		Outcome outcome = join();
+		Outcome outcome = this.result.join();
 		LockException exception = reportFailure(outcome);
 		if (outcome.reason == FailureReason.INTERRUPTED) {
 			throw new InterruptedException();
@@ -170,12 +218,12 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 		LockStateMachine owner = Objects.requireNonNull(this.stateMachine);
 		// This waiter completes during a transition, so its dependent stages are deferred
 		// until the state is unlocked.
-		Executor executor = (task) -> owner.defer(() -> this.session.events.completions().execute(task));
+		Executor executor = (task) -> owner.defer(() -> this.events.completions().execute(task));
 		CompletableFuture<T> future = new CompletableFuture<>();
 		CompletableFuture<?> unused = this.waitStarted
 			.thenCompose((event) -> (event == null) ? CompletableFuture.completedFuture(null)
 					: CompletableFuture.runAsync(() -> onWaitStarted(event), executor))
-			.thenAcceptBothAsync(this, (started, outcome) -> deliver(outcome, future, mapper), executor);
+			.thenAcceptBothAsync(this.result, (started, outcome) -> deliver(outcome, future, mapper), executor);
 		unused = future.whenComplete((value, failure) -> withdraw(FailureReason.INTERRUPTED));
 		return future;
 	}
@@ -199,7 +247,7 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 
 	/** Ends the wait, unless it already has an outcome. */
 	void withdraw(FailureReason reason) {
-		if (this.stateMachine != null && !isDone()) {
+		if (this.stateMachine != null && !this.result.isDone()) {
 			this.stateMachine.dequeue(this, reason);
 		}
 	}
@@ -213,15 +261,14 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 		if (this.waitStarted.isDone() || this.timeoutNanos == NO_TIMEOUT) {
 			return;
 		}
-		long untilOwnTimeout = this.createdAt + this.timeoutNanos - this.session.now();
-		long untilCommandTimeout = this.session.settings.commandTimeout().toNanos()
-				- this.session.outageTracker.responseWaitNanos(this.createdAt);
+		long untilOwnTimeout = this.createdAt + this.timeoutNanos - this.timer.nanoTime();
+		long untilCommandTimeout = this.outageTracker.untilCommandTimeoutNanos(this.createdAt);
 		long remainingNanos = Math.max(untilOwnTimeout, untilCommandTimeout);
 		if (remainingNanos <= 0) {
 			withdraw(FailureReason.TIMED_OUT);
 		}
 		else {
-			Timer.Task check = this.session.timer.schedule(remainingNanos, this::enforceResponseTimeout);
+			Timer.Task check = this.timer.schedule(remainingNanos, this::enforceResponseTimeout);
 			CompletableFuture<Void> unused = this.waitStarted.thenRun(check::cancel);
 		}
 	}
@@ -233,7 +280,7 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 		if (isLeadership()) { // A candidate reports the lost election and keeps waiting.
 			publishFailed(Outcome.failed(FailureReason.HELD, event.getHolder()));
 		}
-		this.session.events.publish(event);
+		this.events.publish(event);
 		if (this.timeoutNanos != NO_TIMEOUT) {
 			runIfStillWaiting(this.timeoutNanos, () -> Objects.requireNonNull(this.stateMachine).onTimeout(this));
 		}
@@ -244,13 +291,13 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 
 	/** Schedules an action for the moment at which this waiter reaches the given age. */
 	private void runIfStillWaiting(long ageNanos, Runnable action) {
-		long delayNanos = this.createdAt + ageNanos - this.session.now();
-		Timer.Task task = this.session.timer.startTimeout(this.definition.key(), delayNanos, action);
-		CompletableFuture<?> unused = whenComplete((outcome, failure) -> task.cancel());
+		long delayNanos = this.createdAt + ageNanos - this.timer.nanoTime();
+		Timer.Task task = this.timer.startTimeout(this.definition.key(), delayNanos, action);
+		CompletableFuture<?> unused = this.result.whenComplete((outcome, failure) -> task.cancel());
 	}
 
 	private void warnOfDeadlock() {
-		this.session.log(() -> logger.warn(
+		this.events.log(() -> logger.warn(
 				"Possible deadlock: thread {} is still waiting for lock '{}' while holding {}."
 						+ " Acquire locks in a consistent order, or set a wait timeout",
 				this.threadName, this.definition.key(), this.heldKeys));
@@ -268,11 +315,16 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 			publishFailed(outcome);
 		}
 		return switch (outcome.reason) {
-			case STORE_UNAVAILABLE -> this.session.outageTracker.createException(this.definition.key(), outcome.cause);
-			case REGISTRY_CLOSED -> RegistrySession.closedException(this.definition.key());
+			case STORE_UNAVAILABLE -> this.outageTracker.createException(this.definition.key(), outcome.cause);
+			case REGISTRY_CLOSED -> closedException(this.definition.key());
 			case TIMED_OUT -> this.implicitTimeout ? deadlockException() : null;
 			default -> null;
 		};
+	}
+
+	static LockRegistryClosedException closedException(String key) {
+		return new LockRegistryClosedException(
+				"Lock '" + key + "' cannot be acquired because the application is stopping or is not running");
 	}
 
 	private LockTimeoutException deadlockException() {
@@ -283,8 +335,8 @@ final class Waiter extends CompletableFuture<Waiter.Outcome> {
 	}
 
 	private void publishFailed(Outcome outcome) {
-		this.session.events.publish(new LockFailedEvent(this.session.events.registry(), this.definition.key(),
-				this.definition.kind(), Objects.requireNonNull(outcome.reason), outcome.holder));
+		this.events.publish(new LockFailedEvent(this.events.registry(), this.definition.key(), this.definition.kind(),
+				Objects.requireNonNull(outcome.reason), outcome.holder));
 	}
 
 	/**

@@ -105,7 +105,8 @@ class LeaseHandleTests {
 		CompletableFuture<Lease> lease = this.fixture.acquire("a");
 		this.fixture.nextAcquire().granted(100);
 		LeaseHandle handle = (LeaseHandle) lease.join();
-		handle.lease().unregister(handle.registration); // The first step of close()
+		handle.lease().unregister(handle.lease().initialRegistration()); // The first step
+																			// of close()
 		this.fixture.registry.stop(Duration.ofMinutes(1), Duration.ofMillis(10));
 		assertThat(this.fixture.events).containsExactly("acquired a 100", "released a 100");
 	}

@@ -82,7 +82,7 @@ final class RegistryFixture {
 	}
 
 	int keysInUse() {
-		return this.registry.session("any").stateMachines.size();
+		return this.registry.session("any").stateMachineCount();
 	}
 
 	StubLockStore.Acquire nextAcquire() {

@@ -22,9 +22,11 @@ class ReleaseRetrierTests {
 
 	private final StubLockStore store = new StubLockStore();
 
-	private final ReleaseRetrier retrier = new RegistrySession("me", RegistryFixture.SETTINGS, this.time, this.store,
+	private final ReleaseRetrier retrier = new RegistrySession(new StoreClient(this.store, "me"),
+			RegistryFixture.SETTINGS, this.time,
 			new EventPublisher(new RegistryFixture().registry, List.of(), new SameThreadExecutor(), this.time),
-			new ThreadLeases()).releaseRetrier;
+			new ThreadLeases())
+		.releaseRetrier();
 
 	private final CompletableFuture<Void> attempted = new CompletableFuture<>();
 

@@ -105,7 +105,7 @@ final class SimulatedInstance {
 		return this.registry.session(KEY)
 			.leases()
 			.stream()
-			.sorted(Comparator.comparingLong((lease) -> lease.grant.id.counter()))
+			.sorted(Comparator.comparingLong((lease) -> lease.grant().id().counter()))
 			.toList();
 	}
 
@@ -149,8 +149,8 @@ final class SimulatedInstance {
 							holding.lease + " is valid again"));
 				}
 			}
-			if (holding.lease.isValid() && holding.lease.grant.isShared()
-					&& !this.simulation.isCounted(holding.lease.grant.id)) {
+			if (holding.lease.isValid() && holding.lease.grant().isShared()
+					&& !this.simulation.isCounted(holding.lease.grant().id())) {
 				this.simulation.record(new HistoryEntry.Unexpected(this.name, this.simulation.now(),
 						holding.lease + " is not a member in the store"));
 			}
@@ -164,9 +164,9 @@ final class SimulatedInstance {
 	}
 
 	void recordLeftovers() {
-		if (this.registry.session(KEY).stateMachines.size() > 0 || !this.attempts.isEmpty()) {
+		if (this.registry.session(KEY).stateMachineCount() > 0 || !this.attempts.isEmpty()) {
 			this.simulation.record(new HistoryEntry.Unexpected(this.name, this.simulation.now(), "keys in use "
-					+ this.registry.session(KEY).stateMachines.size() + ", open attempts " + this.attempts.size()));
+					+ this.registry.session(KEY).stateMachineCount() + ", open attempts " + this.attempts.size()));
 		}
 	}
 
@@ -176,7 +176,7 @@ final class SimulatedInstance {
 			.definition();
 		Attempt attempt = new Attempt(this.simulation.now());
 		this.attempts.add(attempt);
-		attempt.future = session.enqueue(new Waiter(definition, waitNanos, session)).awaitAsync((lease) -> lease);
+		attempt.future = session.enqueue(session.createWaiter(definition, waitNanos)).awaitAsync((lease) -> lease);
 		CompletableFuture<HeldLease> unused = attempt.future.whenComplete((lease, failure) -> {
 			this.attempts.remove(attempt);
 			if (lease != null) {
@@ -204,7 +204,7 @@ final class SimulatedInstance {
 	}
 
 	private static long member(HeldLease lease) {
-		return lease.grant.isShared() ? lease.grant.id.counter() : 0;
+		return lease.grant().isShared() ? lease.grant().id().counter() : 0;
 	}
 
 	private void cancelOne() {

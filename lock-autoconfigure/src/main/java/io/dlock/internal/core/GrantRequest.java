@@ -4,6 +4,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 import io.dlock.internal.store.AcquireResult;
+import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.GrantId;
 import org.jspecify.annotations.Nullable;
 
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * the store many times, and lives until it is released, including while the lock is held.
  * Guarded by its {@link LockStateMachine}.
  */
-final class Request {
+final class GrantRequest {
 
 	private static final long MIN_POLL_STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
@@ -20,27 +21,27 @@ final class Request {
 
 	private static final long MAX_POLL_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-	final GrantId id;
+	private final GrantId id;
 
-	final LeaseDefinition definition;
+	private final LeaseDefinition definition;
 
 	/** Whether a command has been sent and its response is outstanding. */
-	boolean inFlight;
+	private boolean inFlight;
 
 	/** Whether the outstanding response may be stale, which requires a resend. */
-	boolean resendNeeded;
+	private boolean resendNeeded;
 
 	/** Whether the store may have a grant or queue entry that has to be released. */
-	boolean mayBeStored;
+	private boolean mayBeStored;
 
 	/** Why the last command failed, or {@code null} if the store responded. */
-	@Nullable Throwable failure;
+	private @Nullable Throwable failure;
 
 	/** The number of commands that were sent and failed since the last response. */
-	int failureCount;
+	private int failureCount;
 
 	/** The last known holder and queue position. */
-	AcquireResult.@Nullable Queued queued;
+	private AcquireResult.@Nullable Queued queued;
 
 	/** When the position last changed, as an estimate of when the holder got the lock. */
 	private long positionChangedAt;
@@ -49,23 +50,112 @@ final class Request {
 	private long pollStepNanos = MIN_POLL_STEP_NANOS;
 
 	/** The scheduled poll or retry. */
-	Timer.Task nextPoll = () -> {
+	private Timer.Task nextPoll = () -> {
 	};
 
 	/**
 	 * Completes after the first release attempt. Until a release is sent, this is an
 	 * already completed future.
 	 */
-	CompletableFuture<Void> releaseAttempted = CompletableFuture.completedFuture(null);
+	private CompletableFuture<Void> releaseAttempted = CompletableFuture.completedFuture(null);
 
-	Request(GrantId id, LeaseDefinition definition) {
+	GrantRequest(GrantId id, LeaseDefinition definition) {
 		this.id = id;
 		this.definition = definition;
+	}
+
+	GrantId id() {
+		return this.id;
+	}
+
+	LeaseDefinition definition() {
+		return this.definition;
+	}
+
+	boolean isInFlight() {
+		return this.inFlight;
+	}
+
+	@Nullable Throwable failure() {
+		return this.failure;
+	}
+
+	int failureCount() {
+		return this.failureCount;
+	}
+
+	AcquireResult.@Nullable Queued queueEntry() {
+		return this.queued;
+	}
+
+	/** Returns whether the store has or may yet get a grant or queue entry. */
+	boolean needsRelease() {
+		return this.mayBeStored || this.inFlight;
 	}
 
 	/** Returns whether the request is queued in a store that will not notify it. */
 	boolean isPolling() {
 		return this.queued != null && !this.queued.notified();
+	}
+
+	// Transitions
+
+	void onSent() {
+		this.inFlight = true;
+	}
+
+	/** Records that the outstanding response may be stale. */
+	void resendAfterResponse() {
+		this.resendNeeded = true;
+	}
+
+	/**
+	 * Records the end of the command in flight, whatever its outcome.
+	 * @return whether the response may be stale
+	 */
+	boolean onResponse(@Nullable AcquireResult result, @Nullable Throwable failure) {
+		boolean mayBeStale = this.resendNeeded;
+		this.resendNeeded = false;
+		this.inFlight = false;
+		boolean nothingStored = result instanceof AcquireResult.Held || failure instanceof CommandNotSentException;
+		if (!nothingStored) {
+			this.mayBeStored = true;
+		}
+		return mayBeStale;
+	}
+
+	void onFailed(Throwable failure) {
+		this.failure = failure;
+		if (!(failure instanceof CommandNotSentException)) {
+			this.failureCount++;
+		}
+	}
+
+	/** Records that the store works, but has not granted the lock. */
+	void onNotGranted() {
+		this.failure = null;
+		this.failureCount = 0;
+	}
+
+	void schedulePoll(Timer timer, long delayNanos, Runnable poll) {
+		this.nextPoll = timer.schedule(delayNanos, poll);
+	}
+
+	void cancelPoll() {
+		this.nextPoll.cancel();
+	}
+
+	/**
+	 * Records that a release is about to be sent.
+	 * @param attempted completes after its first attempt
+	 */
+	void onReleasing(CompletableFuture<Void> attempted) {
+		this.releaseAttempted = attempted;
+	}
+
+	/** Runs an action after the first attempt of the release, or now if there is none. */
+	void afterReleaseAttempt(Runnable action) {
+		CompletableFuture<Void> unused = this.releaseAttempted.thenRun(action);
 	}
 
 	/**
