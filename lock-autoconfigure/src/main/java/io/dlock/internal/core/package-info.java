@@ -47,11 +47,35 @@
  * {@link LockStateMachine} makes the decisions in steps 2 to 7, so read it first. The
  * store's side of each step is in {@link io.dlock.internal.store.LockState}, and for
  * Redis in {@code acquire.lua}, {@code renew.lua} and {@code release.lua}.
- * {@link DefaultLockRegistry} is the entry point, {@link RegistrySession} holds what all
- * keys share between start and stop, and {@link GracefulShutdown} ends a session.
+ * {@link DefaultLockRegistry} is the entry point, {@link RegistrySession} creates what
+ * all keys share between start and stop, and {@link GracefulShutdown} ends a session.
  * <p>
  * Points in time of type {@code long} are readings of {@link Timer#nanoTime()}. They may
  * overflow and are compared by subtraction.
+ *
+ * <h2>Who may change a lease</h2>
+ * <p>
+ * <strong>Only its {@link LockStateMachine} starts, extends or ends a lease</strong>, and
+ * only while it holds its own lock. Every other party asks it to:
+ * <ul>
+ * <li>The holder closes the last {@link LeaseHandle}, which calls
+ * {@link LockStateMachine#release}. So do a resigning leadership and an acquisition whose
+ * caller has left.
+ * <li>{@link LeaseRenewer} passes the store's response to
+ * {@link LockStateMachine#onRenewResponse}, which extends the grant or marks the lease as
+ * lost. An operator's revocation also arrives this way.
+ * <li>The {@code maxHold} timer and a fence that has seen a greater token call
+ * {@link LockStateMachine#invalidate}. {@link GracefulShutdown} invalidates the leases
+ * that are still in use and releases the others.
+ * <li>Expiry needs no caller: the lease is invalid as soon as the clock says so, and the
+ * next transition records the loss.
+ * </ul>
+ * <p>
+ * The rest of a {@link HeldLease}, such as its handles, listeners and display name, does
+ * not affect its validity and changes through its own methods. Code outside this package
+ * sees a lease as a {@link io.dlock.Lease}, a {@link LeaseControl} (annotated methods,
+ * jobs and workers) or a {@link TransactionalLease} (transactions), and the registry as
+ * an {@link InternalRegistry} or an {@link InspectableRegistry}.
  */
 @NullMarked
 package io.dlock.internal.core;

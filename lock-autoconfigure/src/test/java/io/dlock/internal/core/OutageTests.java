@@ -25,7 +25,7 @@ class OutageTests {
 
 	private final RegistryFixture fixture = new RegistryFixture();
 
-	private final OutageTracker outageTracker = this.fixture.registry.session("a").outageTracker;
+	private final OutageTracker outageTracker = this.fixture.registry.session("a").outageTracker();
 
 	@AfterEach
 	void close() {
@@ -169,7 +169,9 @@ class OutageTests {
 	/** On a slow machine, the first reason may be a timeout that hides the real one. */
 	@Test
 	void eachDistinctReasonIsLoggedOnceBeforeFirstConnection() {
-		OutageTracker starting = new OutageTracker(this.fixture.registry.session("a"));
+		OutageTracker starting = new OutageTracker(new StoreClient(this.fixture.store, "starting"),
+				RegistryFixture.SETTINGS, this.fixture.time, this.fixture.registry.session("a").events(), (probe) -> {
+				});
 		this.fixture.store.available = false;
 		for (String reason : List.of("timed out after 1 s", "timed out after 2 s", "wrong password",
 				"timed out after 3 s")) {

@@ -92,7 +92,7 @@ class RegistrySessionTests {
 		this.registry.start();
 		AtomicInteger lines = new AtomicInteger();
 		for (int i = 0; i < 100; i++) {
-			this.registry.session("any").log(() -> {
+			this.registry.session("any").events().log(() -> {
 				lines.incrementAndGet();
 				this.unblock.join();
 			});
