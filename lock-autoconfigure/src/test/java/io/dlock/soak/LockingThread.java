@@ -127,7 +127,9 @@ final class LockingThread implements Runnable {
 
 	/** Records the threads and heap usage of this process. */
 	static boolean measure(TestApplication node) {
-		System.gc();
+		long pausedAt = System.nanoTime();
+		System.gc(); // This pauses the process, for up to a second on a busy machine.
+		node.journal().accept(new HistoryEntry.Fault("FULL_GC", node.name(), pausedAt, System.nanoTime()));
 		node.journal()
 			.accept(new HistoryEntry.ResourceUse(node.name(), System.nanoTime(), busyThreads(),
 					ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed()));
