@@ -191,7 +191,7 @@ function renderEventList(list, events) {
 function explainEvent(event) {
 	if (wasHeld(event)) {
 		const name = instanceName(event.holder ?? '');
-		return name ? `held by ${name}` : 'held elsewhere';
+		return name ? `locked by ${name}` : 'locked elsewhere';
 	}
 	return event.type === 'listening' ? 'waiting its turn' : null;
 }

@@ -79,7 +79,7 @@ class DashboardTests {
 			List<Lease> permits = Stream.of(shop, shop, other, other, other)
 				.map(DashboardTests::acquirePermit)
 				.toList();
-			Browser.setSize(this.browser, 1240, 900);
+			Browser.setSize(this.browser, 1240, 870);
 			Browser.setColorScheme(this.browser, "light");
 			this.browser.get("http://localhost:%s/actuator/dlock"
 				.formatted(shop.getEnvironment().getProperty("local.server.port")));
