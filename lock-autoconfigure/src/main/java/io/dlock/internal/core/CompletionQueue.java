@@ -10,14 +10,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * Completes asynchronous acquisitions and releases on a small number of event threads.
  * <p>
- * With a thread for each completion, a burst of 10,000 acquisitions started up to 200
- * threads. They starved the thread that reads the store's responses, so commands timed
- * out. A completion runs application code, however, which may block. More threads are
- * therefore added for as long as the queue moves slowly.
+ * With a thread for each completion, a burst of 10,000 acquisitions started about 150
+ * threads instead of 4, all competing with the one thread that reads the store's
+ * responses. A completion runs application code, however, which may block. More threads
+ * are therefore added for as long as the queue moves slowly.
  */
 final class CompletionQueue implements Executor {
 
-	private static final int THREADS = Math.max(4, Runtime.getRuntime().availableProcessors());
+	static final int THREADS = Math.max(4, Runtime.getRuntime().availableProcessors());
 
 	private static final long CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
