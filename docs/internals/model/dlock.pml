@@ -412,7 +412,7 @@ inline receive(n) {
      if :: kind == GRANTED || kind == QUEUED -> commands[n]!RELEASE,id,0,0 :: else fi;
 #endif
 #ifndef WITHOUT_RELEASE_AFTER_RENEWAL     /* Rule: a late renewal can rejoin the group, so its reply triggers another release. */
-     if :: LIMIT(n) && (kind == RENEWED || kind == LOST) -> commands[n]!RELEASE,id,0,0 :: else fi;
+     if :: LIMIT(n) && kind == RENEWED -> commands[n]!RELEASE,id,0,0 :: else fi;
 #endif
      skip
   :: id == currentId[n] && kind == GRANTED && !token[n] -> start_lease(n)
