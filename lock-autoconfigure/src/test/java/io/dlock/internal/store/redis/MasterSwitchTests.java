@@ -393,7 +393,7 @@ class MasterSwitchTests extends RedisTestSupport {
 		StoreClient client = StoreClient.start("a", sentinelStore(Duration.ofHours(1)));
 		this.server.cli("CLIENT", "PAUSE", "3600000", "WRITE");
 		this.server.cli("CLIENT", "KILL", "TYPE", "pubsub");
-		await().until(() -> this.server.cli("INFO", "clients").contains("blocked_clients:1"));
+		await().until(() -> this.server.cli("CLIENT", "LIST").matches("(?s).* flags=b [^\\n]* cmd=eval.*"));
 		announceFailover(0, 1, 2);
 		awaitSwitch(client);
 	}
