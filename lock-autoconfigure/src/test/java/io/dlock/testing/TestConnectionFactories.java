@@ -71,7 +71,7 @@ public final class TestConnectionFactories {
 			ClientResources resources) {
 		ClientOptions options = ClientOptions.builder()
 			.disconnectedBehavior(ClientOptions.DisconnectedBehavior.REJECT_COMMANDS)
-			.timeoutOptions(TimeoutOptions.enabled())
+			.timeoutOptions(TimeoutOptions.enabled(commandTimeout))
 			.socketOptions(SocketOptions.builder().connectTimeout(Duration.ofSeconds(2)).build())
 			.build();
 		LettuceClientConfiguration client = LettuceClientConfiguration.builder()

@@ -392,8 +392,9 @@ class MasterSwitchTests extends RedisTestSupport {
 	void reconnectToPausedFormerMasterDoesNotDelaySwitch() {
 		StoreClient client = StoreClient.start("a", sentinelStore(Duration.ofHours(1)));
 		this.server.cli("CLIENT", "PAUSE", "3600000", "WRITE");
-		this.server.cli("CLIENT", "KILL", "TYPE", "pubsub");
-		await().until(() -> this.server.cli("CLIENT", "LIST").matches("(?s).* flags=b [^\\n]* cmd=eval.*"));
+		this.server.cli("CLIENT", "KILL", "TYPE", "normal");
+		await("the script of a new connection hangs")
+			.until(() -> this.server.cli("CLIENT", "LIST").matches("(?s).* flags=b [^\\n]* cmd=eval.*"));
 		announceFailover(0, 1, 2);
 		awaitSwitch(client);
 	}
