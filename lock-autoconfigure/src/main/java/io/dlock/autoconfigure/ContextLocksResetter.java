@@ -6,9 +6,9 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 import io.dlock.LockRegistry;
-import io.dlock.internal.aop.WorkerSupervisor;
 import io.dlock.internal.memory.ApplicationLocksResetter;
 import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.worker.WorkerSupervisor;
 
 import org.springframework.beans.factory.ObjectProvider;
 

@@ -7,13 +7,13 @@ import java.util.Objects;
 
 import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockProperties.Store;
-import io.dlock.internal.aop.WorkerSupervisor;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.LeaseSettings;
 import io.dlock.internal.core.TransactionBinding;
 import io.dlock.internal.memory.ApplicationLocksResetter;
 import io.dlock.internal.memory.InMemoryLocks;
 import io.dlock.internal.store.LockStore;
+import io.dlock.internal.worker.WorkerSupervisor;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -5,10 +5,10 @@ import io.dlock.internal.actuate.Dashboard;
 import io.dlock.internal.actuate.DashboardEndpointWebExtension;
 import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.actuate.DlockEndpointJmxExtension;
-import io.dlock.internal.aop.WorkerSupervisor;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.JobOperations;
 import io.dlock.internal.reactive.ReactiveDashboardEndpointWebExtension;
+import io.dlock.internal.worker.WorkerSupervisor;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.actuate.autoconfigure.endpoint.condition.ConditionalOnAvailableEndpoint;

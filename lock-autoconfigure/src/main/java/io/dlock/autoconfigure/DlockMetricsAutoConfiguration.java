@@ -3,8 +3,8 @@ package io.dlock.autoconfigure;
 import io.dlock.LockRegistry;
 import io.dlock.internal.actuate.JobMetrics;
 import io.dlock.internal.actuate.LockMetrics;
-import io.dlock.internal.aop.WorkerSupervisor;
 import io.dlock.internal.job.JobPoller;
+import io.dlock.internal.worker.WorkerSupervisor;
 import io.micrometer.core.instrument.MeterRegistry;
 
 import org.springframework.beans.factory.ObjectProvider;

@@ -7,10 +7,10 @@ import io.dlock.LockKind;
 import io.dlock.LockOptions;
 import io.dlock.LockRegistry;
 import io.dlock.LossReason;
-import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
-import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.core.LeaseControl;
+import io.dlock.internal.job.JobCatalog;
+import io.dlock.internal.job.JobDefinition;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockConfigurationExtractor;
 import net.javacrumbs.shedlock.core.LockProvider;
@@ -85,10 +85,9 @@ public final class DlockShedLockAutoConfiguration {
 	 * {@code lockAtLeastFor} has elapsed.
 	 */
 	@Bean
-	@ConditionalOnBean({ LockConfigurationExtractor.class, LockAnnotationBeanPostProcessor.class })
-	SmartInitializingSingleton dlockShedLockWarning(LockConfigurationExtractor shedLock,
-			LockAnnotationBeanPostProcessor jobs) {
-		return () -> jobs.singletonJobs().forEach((job) -> {
+	@ConditionalOnBean({ LockConfigurationExtractor.class, JobCatalog.class })
+	SmartInitializingSingleton dlockShedLockWarning(LockConfigurationExtractor shedLock, JobCatalog jobs) {
+		return () -> jobs.all().forEach((job) -> {
 			Duration lockAtLeastFor = lockAtLeastFor(shedLock, job);
 			if (lockAtLeastFor != null && lockAtLeastFor.toSeconds() < 1) {
 				logger.warn(
@@ -100,7 +99,7 @@ public final class DlockShedLockAutoConfiguration {
 	}
 
 	/** Delegates to ShedLock, which resolves placeholders and defaults. */
-	private static @Nullable Duration lockAtLeastFor(LockConfigurationExtractor shedLock, LockAttribute job) {
+	private static @Nullable Duration lockAtLeastFor(LockConfigurationExtractor shedLock, JobDefinition job) {
 		try {
 			return shedLock.getLockConfiguration(new ScheduledMethodRunnable(job, job.method()))
 				.map(LockConfiguration::getLockAtLeastFor)

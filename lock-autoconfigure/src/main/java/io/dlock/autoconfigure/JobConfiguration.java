@@ -2,19 +2,27 @@ package io.dlock.autoconfigure;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
+import io.dlock.internal.aop.LockAttributeSource;
 import io.dlock.internal.aop.PreLockCheckPostProcessor;
-import io.dlock.internal.aop.WorkerSupervisor;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.job.ExecutionClaimer;
+import io.dlock.internal.job.JobAnnotationParser;
+import io.dlock.internal.job.JobCatalog;
+import io.dlock.internal.job.JobInterceptor;
 import io.dlock.internal.job.JobOperations;
 import io.dlock.internal.job.JobPoller;
 import io.dlock.internal.job.JobSchedulingConfigurer;
+import io.dlock.internal.job.ScheduledInvocationPostProcessor;
 import io.dlock.internal.reactive.ReactorAdvice;
+import io.dlock.internal.worker.WorkerAnnotationParser;
+import io.dlock.internal.worker.WorkerBeanCollector;
+import io.dlock.internal.worker.WorkerSupervisor;
 import io.micrometer.observation.ObservationRegistry;
 
 import org.springframework.beans.factory.BeanCreationNotAllowedException;
@@ -45,30 +53,58 @@ class JobConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static ExecutionClaimer dlockExecutionCoordinator(ObjectProvider<LockRegistry> registry) {
+	static LockAttributeSource dlockAttributeSource(ApplicationContext context) {
+		return new LockAttributeSource(context, new WorkerAnnotationParser(), new JobAnnotationParser());
+	}
+
+	@Bean
+	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+	static WorkerBeanCollector dlockWorkerBeanCollector() {
+		return new WorkerBeanCollector();
+	}
+
+	@Bean
+	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+	static JobCatalog dlockJobCatalog(LockAttributeSource attributeSource) {
+		return new JobCatalog(attributeSource);
+	}
+
+	@Bean
+	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+	static ExecutionClaimer dlockExecutionClaimer(ObjectProvider<LockRegistry> registry) {
 		return new ExecutionClaimer(() -> RegistryLifecycle.unwrap(registry.getObject()));
 	}
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 	static LockAnnotationBeanPostProcessor dlockAnnotationBeanPostProcessor(ObjectProvider<LockRegistry> registry,
-			ExecutionClaimer coordinator, ObjectProvider<ObservationRegistry> observations,
-			ApplicationContext context) {
+			LockAttributeSource attributeSource, ExecutionClaimer claimer,
+			ObjectProvider<ObservationRegistry> observations, ApplicationContext context) {
+		Supplier<LockRegistry> locks = () -> RegistryLifecycle.unwrap(registry.getObject());
+		Supplier<ObservationRegistry> observationRegistry = () -> observationRegistry(observations);
 		// Unlike a constructor reference, the lambda does not load the class that needs
 		// Reactor.
-		LockAnnotationBeanPostProcessor postProcessor = new LockAnnotationBeanPostProcessor(context,
-				() -> RegistryLifecycle.unwrap(registry.getObject()), coordinator,
-				() -> observationRegistry(observations), () -> new ReactorAdvice());
+		JobInterceptor jobs = new JobInterceptor(attributeSource, locks, claimer, observationRegistry,
+				() -> new ReactorAdvice());
+		LockAnnotationBeanPostProcessor postProcessor = new LockAnnotationBeanPostProcessor(context, attributeSource,
+				locks, observationRegistry, () -> new ReactorAdvice(), jobs);
 		// Spring Framework 6 does not apply Boot's default to custom post-processors.
 		postProcessor.setProxyTargetClass(
 				context.getEnvironment().getProperty("spring.aop.proxy-target-class", Boolean.class, true));
 		return postProcessor;
 	}
 
+	/** A scheduled call is rejected under its lock, which records a failed execution. */
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static PreLockCheckPostProcessor dlockPreLockCheckPostProcessor(ExecutionClaimer coordinator) {
-		return new PreLockCheckPostProcessor(coordinator);
+	static PreLockCheckPostProcessor dlockPreLockCheckPostProcessor() {
+		return new PreLockCheckPostProcessor(ScheduledInvocationPostProcessor::isScheduled, () -> new ReactorAdvice());
+	}
+
+	@Bean
+	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+	static ScheduledInvocationPostProcessor dlockScheduledInvocationPostProcessor() {
+		return new ScheduledInvocationPostProcessor();
 	}
 
 	private static ObservationRegistry observationRegistry(ObjectProvider<ObservationRegistry> observations) {
@@ -105,11 +141,10 @@ class JobConfiguration {
 
 	/** Runs first, because other configurers may schedule tasks immediately. */
 	@Bean
-	JobSchedulingConfigurer dlockJobSchedulingConfigurer(LockAnnotationBeanPostProcessor postProcessor,
-			ConfigurableListableBeanFactory beanFactory) {
+	JobSchedulingConfigurer dlockJobSchedulingConfigurer(JobCatalog jobs, ConfigurableListableBeanFactory beanFactory) {
 		ApplicationBeans beans = new ApplicationBeans(beanFactory);
-		return new JobSchedulingConfigurer(postProcessor,
-				() -> !postProcessor.singletonJobs().isEmpty() || beans.mayHaveJobs());
+		return new JobSchedulingConfigurer(jobs, () -> !jobs.all().isEmpty() || beans.mayHaveJobs(),
+				() -> new ReactorAdvice());
 	}
 
 	/**
@@ -122,9 +157,8 @@ class JobConfiguration {
 	}
 
 	@Bean
-	JobOperations dlockJobOperations(LockAnnotationBeanPostProcessor postProcessor, ExecutionClaimer coordinator,
-			JobSchedulingConfigurer scheduling) {
-		return new JobOperations(postProcessor, coordinator, scheduling);
+	JobOperations dlockJobOperations(JobCatalog jobs, ExecutionClaimer claimer, JobSchedulingConfigurer scheduling) {
+		return new JobOperations(jobs, claimer, scheduling);
 	}
 
 	@Bean
@@ -133,8 +167,9 @@ class JobConfiguration {
 	}
 
 	@Bean
-	WorkerSupervisor dlockWorkerSupervisor(ApplicationContext context, LockAnnotationBeanPostProcessor postProcessor) {
-		return new WorkerSupervisor(context, postProcessor,
+	WorkerSupervisor dlockWorkerSupervisor(ApplicationContext context, WorkerBeanCollector collector,
+			LockAttributeSource attributeSource) {
+		return new WorkerSupervisor(context, collector, attributeSource,
 				() -> RegistryLifecycle.unwrap(context.getBean(LockRegistry.class)));
 	}
 

@@ -4,7 +4,7 @@ import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
-import io.dlock.internal.aop.WorkerSupervisor;
+import io.dlock.internal.worker.WorkerSupervisor;
 import io.dlock.testing.TestApplication;
 import org.junit.jupiter.api.Test;
 

@@ -1,7 +1,7 @@
 package io.dlock.autoconfigure;
 
 import io.dlock.annotation.SingletonWorker;
-import io.dlock.internal.aop.WorkerSupervisor;
+import io.dlock.internal.worker.WorkerSupervisor;
 import io.dlock.testing.TestApplication;
 import org.junit.jupiter.api.Test;
 

@@ -6,12 +6,12 @@ import java.util.function.Supplier;
 
 import io.dlock.LockException;
 import io.dlock.LockHolder;
-import io.dlock.internal.aop.WorkerSupervisor;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.JobCancellation;
 import io.dlock.internal.job.JobOperations;
 import io.dlock.internal.job.JobReport;
 import io.dlock.internal.store.LockStore.LockStatus;
+import io.dlock.internal.worker.WorkerSupervisor;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -5,7 +5,7 @@ import java.time.Instant;
 import java.util.List;
 
 import io.dlock.annotation.MisfirePolicy;
-import io.dlock.internal.aop.JobExecution;
+import io.dlock.internal.job.JobExecution;
 import io.dlock.internal.job.JobPause;
 import io.dlock.internal.job.JobReport;
 import org.jspecify.annotations.Nullable;

@@ -1,7 +1,7 @@
 package io.dlock.internal.actuate;
 
-import io.dlock.internal.aop.WorkerSupervisor;
 import io.dlock.internal.job.JobPoller;
+import io.dlock.internal.worker.WorkerSupervisor;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;

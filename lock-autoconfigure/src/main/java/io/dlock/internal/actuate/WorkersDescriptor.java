@@ -4,7 +4,7 @@ import java.time.Instant;
 import java.util.List;
 
 import io.dlock.LockHolder;
-import io.dlock.internal.aop.WorkerSupervisor.WorkerReport;
+import io.dlock.internal.worker.WorkerSupervisor.WorkerReport;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.boot.actuate.endpoint.OperationResponseBody;

@@ -14,7 +14,7 @@ import org.springframework.util.ReflectionUtils.MethodFilter;
 /**
  * Finds the types and methods of a bean, looking through proxies and bridge methods.
  */
-final class BeanIntrospector {
+public final class BeanIntrospector {
 
 	private BeanIntrospector() {
 	}
@@ -23,7 +23,7 @@ final class BeanIntrospector {
 	 * Returns the bean's target class, followed by the interfaces that only its proxy
 	 * implements, such as that of a Spring Data repository.
 	 */
-	static List<Class<?>> findTypes(Object bean) {
+	public static List<Class<?>> findTypes(Object bean) {
 		Class<?> targetClass = targetClass(bean);
 		List<Class<?>> types = new ArrayList<>();
 		types.add(targetClass);
@@ -36,13 +36,13 @@ final class BeanIntrospector {
 	}
 
 	/** Returns the bean's target class, or {@code Object} for a proxy without one. */
-	static Class<?> targetClass(Object bean) {
+	public static Class<?> targetClass(Object bean) {
 		Class<?> targetClass = AopUtils.getTargetClass(bean);
 		return Proxy.isProxyClass(targetClass) ? Object.class : targetClass;
 	}
 
 	/** Returns the matching methods of a type, including inherited ones. */
-	static List<Method> findMethods(Class<?> type, MethodFilter filter) {
+	public static List<Method> findMethods(Class<?> type, MethodFilter filter) {
 		return MethodIntrospector.selectMethods(type, filter)
 			.stream()
 			.map(BridgeMethodResolver::findBridgedMethod)
@@ -54,7 +54,7 @@ final class BeanIntrospector {
 	 * Returns the method that implements a declared one in the given type. Bridge methods
 	 * are resolved because they may lack parameter names.
 	 */
-	static Method findImplementation(Method declared, Class<?> type) {
+	public static Method findImplementation(Method declared, Class<?> type) {
 		return BridgeMethodResolver.findBridgedMethod(ClassUtils.getMostSpecificMethod(declared, type));
 	}
 

@@ -10,8 +10,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
 
-import io.dlock.annotation.SingletonJob;
-import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -22,7 +20,6 @@ import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.InitializingBean;
 import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.core.annotation.MergedAnnotation;
-import org.springframework.core.annotation.MergedAnnotationPredicates;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.util.ClassUtils;
@@ -33,10 +30,7 @@ import org.springframework.util.StringUtils;
  * Rejects lock annotations that would have no effect. Spring's annotation lookup returns
  * only the nearest match, so without these checks a second lock would be ignored.
  */
-final class IgnoredAnnotationValidator {
-
-	private static final Set<Class<? extends Annotation>> TYPES = Set.of(SingletonJob.class, SingletonWorker.class,
-			WithLock.class);
+public final class IgnoredAnnotationValidator {
 
 	/** Matched by name because the annotations are optional. */
 	private static final List<String> CALLBACK_ANNOTATIONS = List.of("jakarta.annotation.PostConstruct",
@@ -44,11 +38,15 @@ final class IgnoredAnnotationValidator {
 
 	private static final Logger logger = LoggerFactory.getLogger(IgnoredAnnotationValidator.class);
 
-	private IgnoredAnnotationValidator() {
+	private final LockAttributeSource attributeSource;
+
+	/** Creates a validator for the annotations that a source knows. */
+	public IgnoredAnnotationValidator(LockAttributeSource attributeSource) {
+		this.attributeSource = attributeSource;
 	}
 
 	/** Rejects a composed annotation that places a lock annotation on a type. */
-	static void validateType(Class<?> type) {
+	void validateType(Class<?> type) {
 		MergedAnnotation<Annotation> annotation = findAll(type).findFirst().orElse(null);
 		if (annotation != null) {
 			throw new IllegalStateException("@%s has no effect on type %s. Move @%s to the methods that need the lock"
@@ -63,12 +61,12 @@ final class IgnoredAnnotationValidator {
 	 * annotation in that case, so the method would run without its lock.
 	 * @param interceptedMethods the methods on which an annotation was found
 	 */
-	static void validateInterfaces(Class<?> beanClass, Set<Method> interceptedMethods) {
+	void validateInterfaces(Class<?> beanClass, Set<Method> interceptedMethods) {
 		for (Class<?> type : ClassUtils.getAllInterfacesForClass(beanClass)) {
 			for (Method method : type.getMethods()) {
 				Method implementation = BeanIntrospector.findImplementation(method, beanClass);
-				if (LockAttributeSource.isIntercepted(method) && !interceptedMethods.contains(implementation)) {
-					throw new InvalidLockAnnotationException(method, ("%s inherits %s from a class that does not"
+				if (this.attributeSource.isIntercepted(method) && !interceptedMethods.contains(implementation)) {
+					throw invalid(method, ("%s inherits %s from a class that does not"
 							+ " implement this interface, so the annotation would be ignored. Annotate that method too")
 						.formatted(beanClass.getName(), ClassUtils.getQualifiedMethodName(implementation)));
 				}
@@ -81,10 +79,10 @@ final class IgnoredAnnotationValidator {
 	 * on the target of the proxy.
 	 * @param definition the bean's definition, or {@code null} if it has none
 	 */
-	static void validateCallbacks(Class<?> beanClass, @Nullable AbstractBeanDefinition definition) {
-		for (Method method : BeanIntrospector.findMethods(beanClass, LockAttributeSource::isIntercepted)) {
+	void validateCallbacks(Class<?> beanClass, @Nullable AbstractBeanDefinition definition) {
+		for (Method method : BeanIntrospector.findMethods(beanClass, this.attributeSource::isIntercepted)) {
 			if (isCallback(method, beanClass, definition)) {
-				throw new InvalidLockAnnotationException(method, "Spring invokes lifecycle callbacks without the proxy,"
+				throw invalid(method, "Spring invokes lifecycle callbacks without the proxy,"
 						+ " so the method would run without its lock. Use LockRegistry in the callback, or call an"
 						+ " annotated method of another bean from it");
 			}
@@ -108,14 +106,15 @@ final class IgnoredAnnotationValidator {
 	/**
 	 * Verifies that no lock that is declared for a bean's method is silently ignored.
 	 * Identical declarations are allowed, and an overriding method may add keys or change
-	 * other attributes, except for {@code permits} and {@code shared}. A job or worker
-	 * has only one key, so its override may also replace the key, which is logged.
+	 * other attributes, except for {@code permits} and {@code shared}. Annotations other
+	 * than {@link WithLock} have only one key, so their override may also replace the
+	 * key, which is logged.
 	 * @param method the method whose annotation is in effect
 	 */
-	static void validateMethod(Object bean, Method method) {
+	public void validateMethod(Object bean, Method method) {
 		List<MergedAnnotation<Annotation>> annotations = Stream
 			.concat(Stream.of(method), findInterfaceDeclarations(bean, method))
-			.flatMap(IgnoredAnnotationValidator::findAll)
+			.flatMap(this::findAll)
 			.toList();
 		MergedAnnotation<Annotation> effective = annotations.get(0);
 		Set<String> replaced = new LinkedHashSet<>();
@@ -123,16 +122,15 @@ final class IgnoredAnnotationValidator {
 			boolean identical = effective.synthesize().equals(other.synthesize());
 			boolean overridden = overrides(effective, other);
 			if (overridden && changesSharing(effective, other)) {
-				throw new InvalidLockAnnotationException(method,
-						("%s overrides %s with a different value for permits or"
-								+ " shared, so callers would not get the inherited guarantee. Use the same values in both")
-							.formatted(describe(effective), describe(other)));
+				throw invalid(method, ("%s overrides %s with a different value for permits or"
+						+ " shared, so callers would not get the inherited guarantee. Use the same values in both")
+					.formatted(describe(effective), describe(other)));
 			}
 			if (identical || (overridden && keys(effective).containsAll(keys(other)))) {
 				continue;
 			}
 			if (!overridden || effective.getType().equals(WithLock.class)) {
-				throw new InvalidLockAnnotationException(method, ("Found two lock annotations, %s and %s, but only"
+				throw invalid(method, ("Found two lock annotations, %s and %s, but only"
 						+ " one can take effect. Remove one of them. To acquire several locks, list all keys in a single"
 						+ " @WithLock")
 					.formatted(describe(effective), describe(other)));
@@ -167,10 +165,16 @@ final class IgnoredAnnotationValidator {
 	}
 
 	/** Returns the lock annotations in Spring's order of precedence. */
-	private static Stream<MergedAnnotation<Annotation>> findAll(AnnotatedElement element) {
+	private Stream<MergedAnnotation<Annotation>> findAll(AnnotatedElement element) {
 		return MergedAnnotations.from(element, SearchStrategy.TYPE_HIERARCHY)
 			.stream()
-			.filter(MergedAnnotationPredicates.typeIn(TYPES));
+			.filter((annotation) -> parsersOf(annotation).findAny().isPresent());
+	}
+
+	private Stream<LockAnnotationParser> parsersOf(MergedAnnotation<?> annotation) {
+		return this.attributeSource.parsers()
+			.stream()
+			.filter((parser) -> parser.annotationType() == annotation.getType());
 	}
 
 	private static boolean overrides(MergedAnnotation<?> annotation, MergedAnnotation<?> inherited) {
@@ -184,24 +188,26 @@ final class IgnoredAnnotationValidator {
 	 * Returns the explicit keys. The default key is private to the bean's method, so an
 	 * overriding method can replace it without dropping a lock that other code relies on.
 	 */
-	private static List<String> keys(MergedAnnotation<?> annotation) {
-		Object key = annotation.getValue("key").orElseThrow();
-		if (key.equals("") && annotation.getType().equals(SingletonJob.class)) {
-			key = annotation.getString("name");
-		}
-		String[] keys = (key instanceof String single) ? new String[] { single } : (String[]) key;
-		return Stream.of(keys).filter(StringUtils::hasText).toList();
+	private List<String> keys(MergedAnnotation<?> annotation) {
+		return parsersOf(annotation).flatMap((parser) -> parser.declaredKeys(annotation).stream())
+			.filter(StringUtils::hasText)
+			.toList();
 	}
 
 	private static Method source(MergedAnnotation<?> annotation) {
 		return (Method) Objects.requireNonNull(annotation.getSource());
 	}
 
-	private static String describe(MergedAnnotation<?> annotation) {
+	private String describe(MergedAnnotation<?> annotation) {
 		String keys = String.join(", ", keys(annotation));
 		String via = annotation.isMetaPresent() ? " via @" + annotation.getRoot().getType().getSimpleName() : "";
 		return "@%s(%s)%s on %s".formatted(annotation.getType().getSimpleName(), keys, via,
 				ClassUtils.getQualifiedMethodName(source(annotation)));
+	}
+
+	private InvalidLockAnnotationException invalid(Method method, String problem) {
+		return new InvalidLockAnnotationException(this.attributeSource.parserOf(method).annotationType(), method,
+				problem);
 	}
 
 }

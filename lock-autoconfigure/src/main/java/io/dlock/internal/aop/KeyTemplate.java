@@ -1,5 +1,6 @@
 package io.dlock.internal.aop;
 
+import java.lang.annotation.Annotation;
 import java.lang.reflect.Method;
 import java.math.BigInteger;
 import java.time.Instant;
@@ -36,7 +37,7 @@ import org.springframework.util.Assert;
  * The lock key of an annotated method: literal text with embedded SpEL expressions in
  * <code>#{…}</code>, which can refer to method arguments and beans.
  */
-final class KeyTemplate {
+public final class KeyTemplate {
 
 	private static final SpelExpressionParser PARSER = new SpelExpressionParser();
 
@@ -60,6 +61,8 @@ final class KeyTemplate {
 	/** The literal text and the expressions, in order. */
 	private final List<Expression> parts;
 
+	private final Class<? extends Annotation> annotationType;
+
 	private final Method method;
 
 	private final BeanFactory beanFactory;
@@ -69,10 +72,11 @@ final class KeyTemplate {
 	 * @throws IllegalArgumentException if an expression refers to an unknown variable, or
 	 * if a parameter appears outside <code>#{…}</code>, where it would not be evaluated
 	 */
-	KeyTemplate(String template, Method method, BeanFactory beanFactory) {
+	KeyTemplate(String template, Class<? extends Annotation> annotationType, Method method, BeanFactory beanFactory) {
 		Expression expression = PARSER.parseExpression(template, ParserContext.TEMPLATE_EXPRESSION);
 		this.parts = (expression instanceof CompositeStringExpression composite) ? List.of(composite.getExpressions())
 				: List.of(expression);
+		this.annotationType = annotationType;
 		this.method = method;
 		this.beanFactory = beanFactory;
 		for (Expression part : this.parts) {
@@ -110,7 +114,7 @@ final class KeyTemplate {
 	}
 
 	/** Returns the key if it contains no expressions, or {@code null} otherwise. */
-	@Nullable String constantValue() {
+	public @Nullable String constantValue() {
 		boolean constant = this.parts.size() == 1 && this.parts.get(0) instanceof LiteralExpression;
 		return constant ? this.parts.get(0).getExpressionString() : null;
 	}
@@ -120,7 +124,7 @@ final class KeyTemplate {
 	 * @throws IllegalArgumentException if an expression fails, or if its value is
 	 * {@code null} or has no stable string representation
 	 */
-	String evaluate(@Nullable Object[] arguments) {
+	public String evaluate(@Nullable Object[] arguments) {
 		MethodBasedEvaluationContext context = new MethodBasedEvaluationContext(null, this.method, arguments,
 				PARAMETER_NAME_DISCOVERER);
 		context.setTypeConverter(TYPE_CONVERTER);
@@ -140,7 +144,7 @@ final class KeyTemplate {
 		}
 		catch (EvaluationException | IllegalArgumentException ex) {
 			throw new IllegalArgumentException("Failed to evaluate #{%s} in the key of %s: %s".formatted(
-					part.getExpressionString(), LockAttribute.describe(this.method),
+					part.getExpressionString(), LockAttribute.describe(this.annotationType, this.method),
 					NestedExceptionUtils.getMostSpecificCause(ex).getMessage()), ex);
 		}
 	}

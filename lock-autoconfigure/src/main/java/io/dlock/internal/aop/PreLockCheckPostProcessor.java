@@ -1,11 +1,12 @@
 package io.dlock.internal.aop;
 
 import java.util.List;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-import io.dlock.annotation.SingletonJob;
-import io.dlock.internal.core.CallContext;
 import org.aopalliance.intercept.MethodInterceptor;
+import org.aopalliance.intercept.MethodInvocation;
 
 import org.springframework.aop.Advisor;
 import org.springframework.aop.IntroductionAdvisor;
@@ -14,31 +15,23 @@ import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.support.ComposablePointcut;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
-import org.springframework.aop.support.Pointcuts;
-import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
 import org.springframework.beans.factory.support.MergedBeanDefinitionPostProcessor;
 import org.springframework.beans.factory.support.RootBeanDefinition;
-import org.springframework.scheduling.annotation.AsyncAnnotationAdvisor;
-import org.springframework.scheduling.annotation.Scheduled;
-import org.springframework.scheduling.annotation.Schedules;
 
 /**
  * Adds the advice that must run before a call acquires its lock: a
  * {@link PreLockCheckInterceptor} for each security or validation advisor inside the
- * lock, and an outermost advisor that attaches the scheduled call to the invocation of a
- * job, before {@code @Async} switches threads or {@code @Retryable} invokes it again.
+ * lock. Also makes the advice outside the lock {@linkplain RepeatableAdvice repeatable}.
  * <p>
  * This post-processor needs to see the final advisor chain. Spring registers unordered
  * {@link MergedBeanDefinitionPostProcessor}s last, which is the only reason for
  * implementing that interface.
+ *
+ * @param exempt identifies the calls that may only be rejected under their lock
+ * @param reactiveAdvice supplies the advice for reactive methods
  */
-public record PreLockCheckPostProcessor(ExecutionCoordinator coordinator) implements MergedBeanDefinitionPostProcessor {
-
-	private static final Pointcut JOB_METHODS = new AnnotationMatchingPointcut(null, SingletonJob.class, true);
-
-	private static final Pointcut SCHEDULED_METHODS = Pointcuts.union(
-			new AnnotationMatchingPointcut(null, Scheduled.class, true),
-			new AnnotationMatchingPointcut(null, Schedules.class, true));
+public record PreLockCheckPostProcessor(Predicate<MethodInvocation> exempt,
+		Supplier<ReactiveAdvice> reactiveAdvice) implements MergedBeanDefinitionPostProcessor {
 
 	@Override
 	public void postProcessMergedBeanDefinition(RootBeanDefinition definition, Class<?> type, String beanName) {
@@ -57,10 +50,6 @@ public record PreLockCheckPostProcessor(ExecutionCoordinator coordinator) implem
 		}
 		if (!lockAdvisors.isEmpty()) {
 			makeOuterAdviceRepeatable(proxy, lockAdvisors.get(lockAdvisors.size() - 1));
-			proxy.addAdvisor(0, attachingAdvisor(JOB_METHODS));
-		}
-		if (Stream.of(proxy.getAdvisors()).anyMatch(AsyncAnnotationAdvisor.class::isInstance)) {
-			propagateScheduledCalls(proxy);
 		}
 		return bean;
 	}
@@ -72,7 +61,7 @@ public record PreLockCheckPostProcessor(ExecutionCoordinator coordinator) implem
 				Pointcut lockedAndChecked = new ComposablePointcut(lockAdvisor.getPointcut())
 					.intersection(((PointcutAdvisor) advisor).getPointcut());
 				MethodInterceptor check = new PreLockCheckInterceptor((MethodInterceptor) advisor.getAdvice(),
-						this.coordinator, ((LockInterceptor) lockAdvisor.getAdvice())::reactiveAdvice);
+						this.exempt, this.reactiveAdvice);
 				proxy.addAdvisor(proxy.indexOf(lockAdvisor), new DefaultPointcutAdvisor(lockedAndChecked, check));
 			}
 		}
@@ -89,22 +78,6 @@ public record PreLockCheckPostProcessor(ExecutionCoordinator coordinator) implem
 						new RepeatableAdvice((MethodInterceptor) outer.getAdvice())));
 			}
 		}
-	}
-
-	/**
-	 * Carries the scheduled call of an {@code @Async @Scheduled} method over to the
-	 * executor's thread. A job that the method calls would otherwise see a direct call,
-	 * and neither respect a pause nor run only once.
-	 */
-	private void propagateScheduledCalls(Advised proxy) {
-		MethodInterceptor restore = this.coordinator::proceedWithAttached;
-		proxy.addAdvisor(0, attachingAdvisor(SCHEDULED_METHODS));
-		proxy.addAdvisor(new DefaultPointcutAdvisor(SCHEDULED_METHODS, restore));
-	}
-
-	private Advisor attachingAdvisor(Pointcut pointcut) {
-		MethodInterceptor attach = (invocation) -> this.coordinator.attach(invocation, CallContext.isInJob());
-		return new DefaultPointcutAdvisor(pointcut, attach);
 	}
 
 }

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 public interface ReactiveAdvice {
 
 	/** Returns a result that acquires the locks and proceeds for each subscription. */
-	Object lock(LockInterceptor interceptor, LockAttribute attribute, MethodInvocation invocation);
+	Object lock(WithLockInterceptor interceptor, WithLockAttribute attribute, MethodInvocation invocation);
 
 	/**
 	 * Proceeds as the innermost advice of a locked method, which runs inside the method's
@@ -28,8 +28,5 @@ public interface ReactiveAdvice {
 	 * @param permitted identifies the failure of the check that permits the call
 	 */
 	Object proceedIfPermitted(MethodInvocation invocation, MethodInterceptor check, Predicate<Throwable> permitted);
-
-	/** Invokes a job without arguments through its proxy, and subscribes to it. */
-	void subscribe(LockAttribute job);
 
 }

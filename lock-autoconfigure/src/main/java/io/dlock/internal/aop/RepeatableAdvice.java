@@ -24,7 +24,7 @@ record RepeatableAdvice(MethodInterceptor advice) implements MethodInterceptor {
 	/** Spring's other advice, including aspects, and dlock's own are already safe. */
 	static boolean isRequiredFor(Advice advice) {
 		Class<?> type = advice.getClass();
-		boolean thirdParty = !type.getName().startsWith("org.springframework.")
+		boolean thirdParty = !type.getName().startsWith("org.springframework.") && !(advice instanceof LockInterceptor)
 				&& type.getPackage() != RepeatableAdvice.class.getPackage();
 		return advice instanceof MethodInterceptor
 				&& (thirdParty || advice instanceof CacheInterceptor || PreLockCheckInterceptor.isSecurity(advice));

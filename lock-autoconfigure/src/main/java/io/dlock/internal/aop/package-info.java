@@ -1,25 +1,25 @@
 /**
- * Runs {@link io.dlock.annotation.WithLock}, {@link io.dlock.annotation.SingletonJob} and
- * {@link io.dlock.annotation.SingletonWorker} methods under their locks.
+ * Finds lock annotations and runs a method under its locks. This package implements
+ * {@link io.dlock.annotation.WithLock}. Other packages add an annotation by supplying a
+ * {@link io.dlock.internal.aop.LockAnnotationParser} and, if calls of the method are to
+ * be intercepted, a {@link io.dlock.internal.aop.LockInterceptor}.
  * <p>
  * At startup, {@link io.dlock.internal.aop.LockAnnotationBeanPostProcessor} proxies each
- * bean that has annotated methods. {@link io.dlock.internal.aop.LockAnnotationParser}
- * turns each annotation into a {@link io.dlock.internal.aop.LockAttribute}, and the
- * validators reject methods that their lock could not protect.
+ * bean that has annotated methods. {@link io.dlock.internal.aop.LockAttributeSource} has
+ * each annotation parsed into a {@link io.dlock.internal.aop.LockAttribute}, and the
+ * validators reject methods that their lock could not protect. To add an attribute to
+ * {@code @WithLock}, read it in {@link io.dlock.internal.aop.WithLockAnnotationParser}
+ * and keep it in {@link io.dlock.internal.aop.WithLockAttribute}.
  * <p>
  * To follow a call, read in this order:
  * <ol>
  * <li>{@link io.dlock.internal.aop.PreLockCheckInterceptor} applies security and
  * validation, so that a call that will be rejected never waits for the lock.
- * <li>{@link io.dlock.internal.aop.LockInterceptor} acquires the lock. For a scheduled
- * call, the {@link io.dlock.internal.aop.ExecutionCoordinator} decides whether this
- * instance runs the job.
+ * <li>{@link io.dlock.internal.aop.WithLockInterceptor} acquires the locks.
  * <li>{@link io.dlock.internal.aop.LockedInvocation} invokes the method as an
- * {@link io.dlock.internal.core.InterruptibleCall}, and releases the lock when the work
+ * {@link io.dlock.internal.core.InterruptibleCall}, and releases the locks when the work
  * has completed.
  * </ol>
- * Workers are not intercepted. {@link io.dlock.internal.aop.WorkerSupervisor} starts a
- * thread for each of them, which acquires the lock and then invokes the method.
  */
 @NullMarked
 package io.dlock.internal.aop;

@@ -7,11 +7,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 import io.dlock.Lease;
 import io.dlock.LossReason;
-import io.dlock.internal.aop.ExecutionCoordinator.ScheduledExecution;
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.JobExecution.State;
-import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.LeaseControl;
+import io.dlock.internal.job.JobExecution.State;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,34 +23,37 @@ import org.slf4j.LoggerFactory;
  * @param interruptionLogged whether the interruption has been logged, which both the loss
  * of the lock and the end of the work can cause
  */
-record ClaimedExecution(JobStateRepository repository, LockAttribute job, JobTask task, Lease lease, JobHistory history,
-		long readAtNanos, AtomicBoolean interruptionLogged) implements ScheduledExecution {
+public record ClaimedExecution(JobStateRepository repository, JobDefinition job, JobTask task, Lease lease,
+		JobHistory history, long readAtNanos, AtomicBoolean interruptionLogged) {
 
 	private static final Logger logger = LoggerFactory.getLogger(ClaimedExecution.class);
 
-	ClaimedExecution(JobStateRepository repository, LockAttribute job, JobTask task, Lease lease, JobHistory history,
+	ClaimedExecution(JobStateRepository repository, JobDefinition job, JobTask task, Lease lease, JobHistory history,
 			long readAtNanos) {
 		this(repository, job, task, lease, history, readAtNanos, new AtomicBoolean());
 	}
 
-	@Override
-	public JobExecution execution() {
+	/** Returns the execution as it was recorded when it started. */
+	JobExecution execution() {
 		return this.history.executions().get(0);
 	}
 
-	@Override
+	/** Whether a scheduler with a fixed delay has invoked the job's own method. */
 	public boolean hasFixedDelay() {
 		Schedule schedule = this.task.schedule();
 		return this.task.isJob() && schedule.period() != null && !schedule.fixedRate();
 	}
 
-	@Override
-	public boolean isStopping() {
+	/** Whether the application is shutting down, which may cause the job to fail. */
+	boolean isStopping() {
 		return this.repository.registry().isStopping();
 	}
 
-	@Override
-	public @Nullable Instant end(State state, String detail) {
+	/**
+	 * Records the outcome, which is written to the store when the lock is released.
+	 * @return the time of the retry, or {@code null} if there is none
+	 */
+	@Nullable Instant end(State state, String detail) {
 		JobExecution ended = execution().with(state, elapsed(), detail);
 		NextExecution next = nextAfter(ended);
 		int skipped = this.task.schedule().countBetween(ended.scheduledTime(), next.scheduledTime());

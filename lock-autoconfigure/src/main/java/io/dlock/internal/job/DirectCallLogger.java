@@ -3,7 +3,6 @@ package io.dlock.internal.job;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-import io.dlock.internal.aop.LockAttribute;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -21,7 +20,7 @@ final class DirectCallLogger {
 
 	private final Set<String> loggedJobIds = ConcurrentHashMap.newKeySet();
 
-	void logIfSuspicious(LockAttribute job) {
+	void logIfSuspicious(JobDefinition job) {
 		logIfScheduleIsUnknown(job);
 		logIfScheduledWithArguments(job);
 	}
@@ -31,7 +30,7 @@ final class DirectCallLogger {
 	 * harmless if a minimum hold time absorbs the clock skew, and unlikely if the job has
 	 * parameters.
 	 */
-	private void logIfScheduleIsUnknown(LockAttribute job) {
+	private void logIfScheduleIsUnknown(JobDefinition job) {
 		boolean policyIgnored = job.policy().hasRetries() || job.policy().catchesUp();
 		boolean mayRunTwice = job.minHold().isZero() && !job.hasParameters();
 		boolean annotated = !AnnotatedElementUtils.getMergedRepeatableAnnotations(job.method(), Scheduled.class)
@@ -49,7 +48,7 @@ final class DirectCallLogger {
 	 * Unlike a job with one lock per argument, a job whose key ignores its arguments is
 	 * probably meant to run once per scheduled time.
 	 */
-	private void logIfScheduledWithArguments(LockAttribute job) {
+	private void logIfScheduledWithArguments(JobDefinition job) {
 		boolean mayRunTwice = job.hasParameters() && job.hasConstantKey() && job.minHold().isZero();
 		if (mayRunTwice && ScheduledInvocation.isActive() && this.loggedJobIds.add(job.id())) {
 			logger

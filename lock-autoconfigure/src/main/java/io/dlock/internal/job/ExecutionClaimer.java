@@ -15,26 +15,23 @@ import io.dlock.LockKind;
 import io.dlock.LockRegistry;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.LockStoreUnavailableException;
-import io.dlock.internal.aop.ExecutionCoordinator;
-import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.MissingOutcomeResolver.PendingOutcome;
 import org.aopalliance.intercept.MethodInvocation;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Ensures that each scheduled execution of a job runs on one instance.
  * <p>
- * When a scheduler calls a job, the coordinator reads the job's history. If an execution
- * is due, it acquires the lock and records the execution in one atomic command, which the
- * store rejects if another instance has written the history in the meantime. The
- * coordinator never waits for the lock: if an execution cannot start yet, it schedules
- * another check. See the {@linkplain io.dlock.internal.job package documentation} for the
- * algorithm, which starts in {@code claimIfDue}.
+ * When a scheduler calls a job, the claimer reads the job's history. If an execution is
+ * due, it acquires the lock and records the execution in one atomic command, which the
+ * store rejects if another instance has written the history in the meantime. The claimer
+ * never waits for the lock: if an execution cannot start yet, it schedules another check.
+ * See the {@linkplain io.dlock.internal.job package documentation} for the algorithm,
+ * which starts in {@code claimIfDue}.
  */
-public final class ExecutionClaimer implements ExecutionCoordinator {
+public final class ExecutionClaimer {
 
 	private static final Duration MAX_TOLERANCE = Duration.ofSeconds(1);
 
@@ -51,13 +48,13 @@ public final class ExecutionClaimer implements ExecutionCoordinator {
 	 * The jobs that an outage has kept this instance from checking, until it starts them
 	 * or finds that they are paused or not due.
 	 */
-	private final Set<LockAttribute> uncheckedJobs = ConcurrentHashMap.newKeySet();
+	private final Set<JobDefinition> uncheckedJobs = ConcurrentHashMap.newKeySet();
 
 	/** The formerly unchecked jobs that this instance then started late. */
-	private final Set<LockAttribute> lateJobs = ConcurrentHashMap.newKeySet();
+	private final Set<JobDefinition> lateJobs = ConcurrentHashMap.newKeySet();
 
 	/**
-	 * Creates a coordinator.
+	 * Creates a claimer.
 	 * @param registry supplies the registry, which is not needed until a job is called
 	 */
 	public ExecutionClaimer(Supplier<LockRegistry> registry) {
@@ -68,23 +65,12 @@ public final class ExecutionClaimer implements ExecutionCoordinator {
 		return this.repository;
 	}
 
-	@Override
-	public boolean isScheduled(MethodInvocation invocation) {
-		return ScheduledInvocation.isAttached(invocation);
-	}
-
-	@Override
-	public @Nullable Object attach(MethodInvocation invocation, boolean nested) throws Throwable {
-		return ScheduledInvocation.attach(invocation, nested);
-	}
-
-	@Override
-	public @Nullable Object proceedWithAttached(MethodInvocation invocation) throws Throwable {
-		return ScheduledInvocation.proceedWithAttached(invocation);
-	}
-
-	@Override
-	public Claim claim(LockAttribute job, String key, MethodInvocation invocation) {
+	/**
+	 * Claims the execution that is due, together with its lock, if the invocation is a
+	 * scheduled call.
+	 * @param key the job's lock key for this invocation
+	 */
+	public Claim claim(JobDefinition job, String key, MethodInvocation invocation) {
 		if (!this.repository.isSupported()) {
 			return Claim.DIRECT;
 		}
@@ -112,9 +98,9 @@ public final class ExecutionClaimer implements ExecutionCoordinator {
 	 * Claims the execution that is due, if any, and completes the invocation's decision.
 	 * A failure is reported to the operator of a manual execution, and otherwise retried.
 	 */
-	Optional<ScheduledExecution> tryClaim(LockAttribute job, String key, ScheduledInvocation invocation) {
+	Optional<ClaimedExecution> tryClaim(JobDefinition job, String key, ScheduledInvocation invocation) {
 		try {
-			Optional<ScheduledExecution> execution = claimIfDue(job, key, invocation);
+			Optional<ClaimedExecution> execution = claimIfDue(job, key, invocation);
 			if (!invocation.isManual() && execution.isPresent() && this.uncheckedJobs.contains(job)) {
 				this.lateJobs.add(job);
 				this.uncheckedJobs.remove(job);
@@ -135,18 +121,17 @@ public final class ExecutionClaimer implements ExecutionCoordinator {
 		}
 	}
 
-	private Optional<ScheduledExecution> claimIfDue(LockAttribute job, String key, ScheduledInvocation invocation) {
+	private Optional<ClaimedExecution> claimIfDue(JobDefinition job, String key, ScheduledInvocation invocation) {
 		// Triggers still fire during shutdown. Leave the execution to another instance.
 		if (this.repository.registry().isStopping()) {
 			return Optional.empty();
 		}
-		StoredJobState snapshot = this.repository.read(job, key);
+		StoredJobState state = this.repository.read(job, key);
 		long readAtNanos = System.nanoTime();
 		JobTask task = invocation.task();
 		// The store's clock, so all instances agree on what is due despite clock skew.
-		Instant now = snapshot.now();
-		NextExecution next = invocation.isManual() ? ExecutionPlanner.manual(snapshot.history(), now)
-				: snapshot.next(task);
+		Instant now = state.now();
+		NextExecution next = invocation.isManual() ? ExecutionPlanner.manual(state.history(), now) : state.next(task);
 		if (next.equals(NextExecution.NEVER)) {
 			this.uncheckedJobs.remove(job);
 			logger.debug("{} is paused or has no further scheduled times", job);
@@ -155,7 +140,7 @@ public final class ExecutionClaimer implements ExecutionCoordinator {
 		// Triggers may fire slightly early, but a retry always waits for its full delay.
 		Duration tolerance = tolerance(task);
 		Instant horizon = (next.attempt() > 1) ? now : now.plus(tolerance);
-		if (!snapshot.history().isDue(next, horizon)) {
+		if (!state.history().isDue(next, horizon)) {
 			this.uncheckedJobs.remove(job);
 			logger.debug("{} is still running or not due until {}", job, next.dueAt());
 			if (next.dueAt().isAfter(now)) {
@@ -163,24 +148,24 @@ public final class ExecutionClaimer implements ExecutionCoordinator {
 			}
 			return Optional.empty();
 		}
-		if (!invocation.isManual() && snapshot.awaitsOutcome(task)) {
+		if (!invocation.isManual() && state.awaitsOutcome(task)) {
 			logger.debug("{} may be due, but the outcome of its last execution has not been reported yet", job);
 			task.scheduleCheck(job, tolerance);
 			return Optional.empty();
 		}
-		LockHolder holder = snapshot.lock().holder();
+		LockHolder holder = state.lock().holder();
 		if (holder != null) {
 			logger.debug("{} is due, but its lock is held by {}", job, holder);
 			Duration remaining = holder.remaining();
 			task.scheduleCheck(job, (remaining.compareTo(tolerance) < 0) ? remaining : tolerance);
 			return Optional.empty();
 		}
-		return acquireAndRecord(snapshot, key, invocation, next, readAtNanos);
+		return acquireAndRecord(state, key, invocation, next, readAtNanos);
 	}
 
-	private Optional<ScheduledExecution> acquireAndRecord(StoredJobState snapshot, String key,
+	private Optional<ClaimedExecution> acquireAndRecord(StoredJobState state, String key,
 			ScheduledInvocation invocation, NextExecution next, long readAtNanos) {
-		LockAttribute job = snapshot.job();
+		JobDefinition job = state.job();
 		JobTask task = invocation.task();
 		InternalRegistry registry = this.repository.registry();
 		String detail = invocation.isManual() ? "Started by " + invocation.user() : "";
@@ -188,7 +173,7 @@ public final class ExecutionClaimer implements ExecutionCoordinator {
 		// another instance has claimed an execution since then, the stored token is
 		// higher, and the store neither grants the lock nor writes the history.
 		// Otherwise, it stores the history with the fencing token of the new lease.
-		JobHistory proposed = snapshot.history().withStarted(next, snapshot.now(), registry.instanceId(), detail);
+		JobHistory proposed = state.history().withStarted(next, state.now(), registry.instanceId(), detail);
 		Lease lease = registry
 			.obtain(key, LockKind.JOB, job.lockOptions(), job.minHold(), JobMetadata.history(job, proposed))
 			.tryAcquire()
@@ -220,30 +205,30 @@ public final class ExecutionClaimer implements ExecutionCoordinator {
 	 * failure.
 	 * @param tasks the tasks that call the job
 	 */
-	void onPoll(StoredJobState snapshot, List<JobTask> tasks) {
-		this.repository.logCrashes(snapshot);
+	void onPoll(StoredJobState state, List<JobTask> tasks) {
+		this.repository.logCrashes(state);
 		for (JobTask task : tasks) {
-			this.repository.recordSchedule(snapshot, task);
-			if (task.isRecurring() && !task.isCheckInProgress(snapshot.job())) {
-				scheduleCheckIfNeeded(snapshot, task);
+			this.repository.recordSchedule(state, task);
+			if (task.isRecurring() && !task.isCheckInProgress(state.job())) {
+				scheduleCheckIfNeeded(state, task);
 			}
 		}
 	}
 
-	private static void scheduleCheckIfNeeded(StoredJobState snapshot, JobTask task) {
-		JobHistory history = snapshot.history();
-		NextExecution next = snapshot.next(task);
+	private static void scheduleCheckIfNeeded(StoredJobState state, JobTask task) {
+		JobHistory history = state.history();
+		NextExecution next = state.next(task);
 		// With a fixed rate or delay, the first execution is left to the trigger.
 		boolean dueTimeKnown = task.isJobWithFireTimes() || (task.isJob() && !history.executions().isEmpty());
-		boolean missed = dueTimeKnown && history.isDue(next, snapshot.now().minus(TRIGGER_HEAD_START));
+		boolean missed = dueTimeKnown && history.isDue(next, state.now().minus(TRIGGER_HEAD_START));
 		if (missed || history.isRetry(next)) {
-			task.scheduleCheckIfSoon(snapshot.job(), next.dueAt(), snapshot.now());
+			task.scheduleCheckIfSoon(state.job(), next.dueAt(), state.now());
 			return;
 		}
 		// Without this, the retry of a crashed execution would wait for the next poll.
-		PendingOutcome pending = snapshot.pendingOutcome();
-		if (pending != null && task.isJob() && snapshot.job().policy().hasRetries()) {
-			task.scheduleCheckIfSoon(snapshot.job(), pending.deadline(), snapshot.now());
+		PendingOutcome pending = state.pendingOutcome();
+		if (pending != null && task.isJob() && state.job().policy().hasRetries()) {
+			task.scheduleCheckIfSoon(state.job(), pending.deadline(), state.now());
 		}
 	}
 
@@ -255,10 +240,10 @@ public final class ExecutionClaimer implements ExecutionCoordinator {
 		if (!this.uncheckedJobs.isEmpty()) {
 			return;
 		}
-		Set<LockAttribute> jobs = Set.copyOf(this.lateJobs);
+		Set<JobDefinition> jobs = Set.copyOf(this.lateJobs);
 		if (this.lateJobs.removeAll(jobs)) {
 			logger.warn("These jobs were late because the lock store was unavailable: {}",
-					jobs.stream().map(LockAttribute::name).sorted().collect(Collectors.joining(", ")));
+					jobs.stream().map(JobDefinition::name).sorted().collect(Collectors.joining(", ")));
 		}
 	}
 

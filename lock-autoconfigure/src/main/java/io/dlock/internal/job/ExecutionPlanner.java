@@ -5,9 +5,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.JobExecution.State;
-import io.dlock.internal.aop.JobPolicy;
+import io.dlock.internal.job.JobExecution.State;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -5,8 +5,6 @@ import java.util.List;
 import java.util.Map;
 
 import io.dlock.LockHolder;
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore.LockStatus;
@@ -30,7 +28,7 @@ public final class JobCancellation {
 	 * and application code can use the same key.
 	 * @return whether there was an execution to cancel
 	 */
-	static boolean cancel(InternalRegistry registry, LockAttribute job, String user) {
+	static boolean cancel(InternalRegistry registry, JobDefinition job, String user) {
 		String key = JobStateRepository.requireKey(job);
 		boolean cancelled = false;
 		// The execution can end, or its retry can start, between the read and the write.
@@ -56,7 +54,7 @@ public final class JobCancellation {
 	}
 
 	/** Returns a lock with the given holder, and the history of the given job only. */
-	private static LockStatus viewOf(LockAttribute job, LockStatus lock, @Nullable LockHolder holder) {
+	private static LockStatus viewOf(JobDefinition job, LockStatus lock, @Nullable LockHolder holder) {
 		Map<String, String> metadata = new HashMap<>(lock.metadata());
 		metadata.keySet().retainAll(List.of(JobMetadata.historyName(job)));
 		return new LockStatus(holder, lock.waiters(), metadata, lock.time());

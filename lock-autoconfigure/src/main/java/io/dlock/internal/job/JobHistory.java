@@ -8,8 +8,7 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 
 import io.dlock.LockHolder;
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.JobExecution.State;
+import io.dlock.internal.job.JobExecution.State;
 import io.dlock.internal.store.LockStore;
 import org.jspecify.annotations.Nullable;
 

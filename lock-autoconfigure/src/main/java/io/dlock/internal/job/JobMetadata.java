@@ -3,7 +3,6 @@ package io.dlock.internal.job;
 import java.time.Duration;
 import java.time.Instant;
 
-import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.Metadata;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +23,7 @@ final class JobMetadata {
 	}
 
 	/** Returns the name of the {@link JobHistory}, which all schedules of a job share. */
-	static String historyName(LockAttribute job) {
+	static String historyName(JobDefinition job) {
 		return job.id() + HISTORY_SUFFIX;
 	}
 
@@ -33,17 +32,17 @@ final class JobMetadata {
 	}
 
 	/** Returns the name of the late outcomes, see {@link MissingOutcomeResolver}. */
-	static String lateOutcomesName(LockAttribute job) {
+	static String lateOutcomesName(JobDefinition job) {
 		return job.id() + " outcomes";
 	}
 
 	/** Returns the name of the {@link JobPause}. */
-	static String pauseName(LockAttribute job) {
+	static String pauseName(JobDefinition job) {
 		return job.id() + " paused";
 	}
 
 	/** Returns the name of the timestamp of the latest problem that has been logged. */
-	static String lastLoggedName(LockAttribute job) {
+	static String lastLoggedName(JobDefinition job) {
 		return job.id() + " logged";
 	}
 
@@ -51,11 +50,11 @@ final class JobMetadata {
 	 * Returns the name of the timestamp at which any instance first saw a task's
 	 * schedule. Tasks without fire times share one entry.
 	 */
-	static String scheduledSinceName(LockAttribute job, JobTask task) {
+	static String scheduledSinceName(JobDefinition job, JobTask task) {
 		return job.id() + " since " + (task.isJobWithFireTimes() ? task.schedule().description() : "its start");
 	}
 
-	static Metadata history(LockAttribute job, JobHistory history) {
+	static Metadata history(JobDefinition job, JobHistory history) {
 		return history(historyName(job), history);
 	}
 
@@ -63,7 +62,7 @@ final class JobMetadata {
 		return new Metadata(name, history.writerToken(), history.format(), RETENTION);
 	}
 
-	static Metadata pause(LockAttribute job, JobPause pause) {
+	static Metadata pause(JobDefinition job, JobPause pause) {
 		return new Metadata(pauseName(job), pause.changedAt().toEpochMilli(), pause.format(), RETENTION);
 	}
 
@@ -77,7 +76,7 @@ final class JobMetadata {
 		return (metadata != null) ? Instant.ofEpochMilli(Long.parseLong(metadata.split(" ", 2)[0])) : null;
 	}
 
-	static JobHistory readHistory(LockStatus lock, LockAttribute job) {
+	static JobHistory readHistory(LockStatus lock, JobDefinition job) {
 		return JobHistory.parse(lock.metadata().get(historyName(job)));
 	}
 

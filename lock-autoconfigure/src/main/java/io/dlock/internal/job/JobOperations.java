@@ -18,8 +18,6 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 import io.dlock.LockHolder;
-import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
-import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.store.LockStore.LockStatus;
 import org.jspecify.annotations.Nullable;
@@ -37,44 +35,43 @@ public final class JobOperations {
 	/** How late an execution may be before its job is reported as overdue. */
 	private static final Duration OVERDUE_THRESHOLD = Duration.ofSeconds(30);
 
-	private final LockAnnotationBeanPostProcessor postProcessor;
+	private final JobCatalog jobs;
 
-	private final ExecutionClaimer coordinator;
+	private final ExecutionClaimer claimer;
 
 	private final JobStateRepository repository;
 
 	private final JobSchedulingConfigurer scheduling;
 
-	/** Creates the operations for the jobs that a post-processor has found. */
-	public JobOperations(LockAnnotationBeanPostProcessor postProcessor, ExecutionClaimer coordinator,
-			JobSchedulingConfigurer scheduling) {
-		this.postProcessor = postProcessor;
-		this.coordinator = coordinator;
-		this.repository = coordinator.repository();
+	/** Creates the operations for the jobs of a catalog. */
+	public JobOperations(JobCatalog jobs, ExecutionClaimer claimer, JobSchedulingConfigurer scheduling) {
+		this.jobs = jobs;
+		this.claimer = claimer;
+		this.repository = claimer.repository();
 		this.scheduling = scheduling;
 	}
 
-	/** Returns the status of each job, including its executions on all instances. */
+	/** Returns the report of each job, including its executions on all instances. */
 	public List<JobReport> describe() {
-		return describeAll((snapshot, tasks) -> {
+		return describeAll((state, tasks) -> {
 		});
 	}
 
 	/**
 	 * Starts the due executions that no trigger has started.
-	 * @return the status of each job, or an empty list during shutdown, when a failed
+	 * @return the report of each job, or an empty list during shutdown, when a failed
 	 * read does not indicate a problem with a job
 	 */
 	List<JobReport> poll() {
-		List<JobReport> statuses = describeAll(this.coordinator::onPoll);
+		List<JobReport> reports = describeAll(this.claimer::onPoll);
 		if (this.repository.registry().isStopping()) {
 			return List.of();
 		}
-		boolean storeAvailable = statuses.stream().allMatch((status) -> status.executions() != null);
+		boolean storeAvailable = reports.stream().allMatch((report) -> report.executions() != null);
 		if (storeAvailable) {
-			this.coordinator.logLateJobs();
+			this.claimer.logLateJobs();
 		}
-		return statuses;
+		return reports;
 	}
 
 	/**
@@ -83,31 +80,31 @@ public final class JobOperations {
 	 */
 	private List<JobReport> describeAll(BiConsumer<StoredJobState, List<JobTask>> listener) {
 		Map<String, List<JobTask>> tasksByJobId = tasksByJobId();
-		Map<LockAttribute, CompletableFuture<@Nullable LockStatus>> locks = new LinkedHashMap<>();
-		for (LockAttribute job : this.postProcessor.singletonJobs()) {
+		Map<JobDefinition, CompletableFuture<@Nullable LockStatus>> locks = new LinkedHashMap<>();
+		for (JobDefinition job : this.jobs.all()) {
 			// A key that cannot be computed must fail this future rather than the loop.
 			locks.put(job, CompletableFuture.completedFuture(job).thenCompose(this::describeLock));
 		}
-		List<JobReport> statuses = new ArrayList<>();
+		List<JobReport> reports = new ArrayList<>();
 		locks.forEach((job, future) -> {
 			List<JobTask> tasks = tasksByJobId.getOrDefault(job.id(), List.of());
 			try {
 				LockStatus lock = future.join();
-				statuses.add(describe(job, withFallbackTask(job, tasks, lock), lock, listener));
+				reports.add(describe(job, withFallbackTask(job, tasks, lock), lock, listener));
 			}
 			catch (RuntimeException ex) {
 				String failure = String.valueOf(NestedExceptionUtils.getMostSpecificCause(ex).getMessage());
-				statuses.add(new JobReport(job.name(), null, describeSchedule(job, tasks), job.policy(), false, null,
+				reports.add(new JobReport(job.name(), null, describeSchedule(job, tasks), job.policy(), false, null,
 						null, null, null, List.of(), failure));
 			}
 		});
-		return statuses;
+		return reports;
 	}
 
 	/**
 	 * Completes with the job's lock, or with {@code null} if the store is unavailable.
 	 */
-	private CompletableFuture<@Nullable LockStatus> describeLock(LockAttribute job) {
+	private CompletableFuture<@Nullable LockStatus> describeLock(JobDefinition job) {
 		return this.repository.registry()
 			.describeAsync(JobStateRepository.requireKey(job))
 			.exceptionally((failure) -> null);
@@ -117,7 +114,7 @@ public final class JobOperations {
 	 * Assigns the fallback task to a job that has a history but no known task. Scheduled
 	 * code must have called it on another instance, or before a restart.
 	 */
-	private List<JobTask> withFallbackTask(LockAttribute job, List<JobTask> tasks, @Nullable LockStatus lock) {
+	private List<JobTask> withFallbackTask(JobDefinition job, List<JobTask> tasks, @Nullable LockStatus lock) {
 		JobTask fallbackTask = this.scheduling.fallbackTask();
 		boolean hasHistory = lock != null && lock.metadata().containsKey(JobMetadata.historyName(job));
 		if (!tasks.isEmpty() || declaresSchedule(job) || !hasHistory || fallbackTask == null) {
@@ -127,7 +124,7 @@ public final class JobOperations {
 		return List.of(fallbackTask);
 	}
 
-	private JobReport describe(LockAttribute job, List<JobTask> tasks, @Nullable LockStatus lock,
+	private JobReport describe(JobDefinition job, List<JobTask> tasks, @Nullable LockStatus lock,
 			BiConsumer<StoredJobState, List<JobTask>> listener) {
 		String key = JobStateRepository.requireKey(job);
 		String schedule = describeSchedule(job, tasks);
@@ -136,16 +133,16 @@ public final class JobOperations {
 			return new JobReport(job.name(), key, schedule, job.policy(), false, null, null, null,
 					this.repository.cachedPause(job), null, failure);
 		}
-		StoredJobState snapshot = this.repository.read(job, lock);
-		listener.accept(snapshot, tasks);
+		StoredJobState state = this.repository.read(job, lock);
+		listener.accept(state, tasks);
 		Instant nextFireTime = earliest(tasks.stream().filter(JobTask::isRecurring),
-				(task) -> snapshot.next(task).dueAt());
-		Instant since = earliest(tasks.stream(), snapshot::scheduledSince);
-		return new JobReport(job.name(), key, schedule, job.policy(), snapshot.isRetryPending(tasks), nextFireTime,
-				overdueSince(snapshot, tasks), since, snapshot.pause(), snapshot.history().executions(), failure);
+				(task) -> state.next(task).dueAt());
+		Instant since = earliest(tasks.stream(), state::scheduledSince);
+		return new JobReport(job.name(), key, schedule, job.policy(), state.isRetryPending(tasks), nextFireTime,
+				overdueSince(state, tasks), since, state.pause(), state.history().executions(), failure);
 	}
 
-	private static @Nullable String describeSchedule(LockAttribute job, List<JobTask> tasks) {
+	private static @Nullable String describeSchedule(JobDefinition job, List<JobTask> tasks) {
 		if (tasks.isEmpty()) {
 			return declaresSchedule(job) ? JobReport.NOT_SCHEDULED : null;
 		}
@@ -170,13 +167,13 @@ public final class JobOperations {
 	 * Returns when an overdue execution was due. A job that other code calls is never
 	 * overdue, because that code may call it conditionally.
 	 */
-	private static @Nullable Instant overdueSince(StoredJobState snapshot, List<JobTask> tasks) {
-		if (snapshot.history().isRunning()) {
+	private static @Nullable Instant overdueSince(StoredJobState state, List<JobTask> tasks) {
+		if (state.history().isRunning()) {
 			return null;
 		}
 		Instant dueAt = earliest(tasks.stream().filter((task) -> task.isJob() && task.isRecurring()),
-				snapshot::firstDueTime);
-		return (dueAt != null && dueAt.isBefore(snapshot.now().minus(OVERDUE_THRESHOLD))) ? dueAt : null;
+				state::firstDueTime);
+		return (dueAt != null && dueAt.isBefore(state.now().minus(OVERDUE_THRESHOLD))) ? dueAt : null;
 	}
 
 	/**
@@ -192,9 +189,9 @@ public final class JobOperations {
 	 * times.
 	 * @return whether the job is overdue and no other instance has logged that
 	 */
-	boolean markOverdueLogged(JobReport status) {
-		LockAttribute job = findJob(status.name());
-		Instant since = status.overdueSince();
+	boolean markOverdueLogged(JobReport report) {
+		JobDefinition job = findJob(report.name());
+		Instant since = report.overdueSince();
 		return job != null && since != null && this.repository.markLogged(job, since.truncatedTo(ChronoUnit.MINUTES));
 	}
 
@@ -220,20 +217,20 @@ public final class JobOperations {
 	}
 
 	/** Returns the jobs that a scheduler can call, which are those without parameters. */
-	Stream<LockAttribute> schedulableJobs() {
+	Stream<JobDefinition> schedulableJobs() {
 		if (!this.repository.isSupported()) {
 			return Stream.empty();
 		}
-		return this.postProcessor.singletonJobs().stream().filter((job) -> !job.hasParameters());
+		return this.jobs.all().stream().filter((job) -> !job.hasParameters());
 	}
 
 	/** Finds the jobs that declare a schedule which is not active on this instance. */
-	List<LockAttribute> findUnscheduled() {
+	List<JobDefinition> findUnscheduled() {
 		Map<String, List<JobTask>> tasks = tasksByJobId();
 		return schedulableJobs().filter((job) -> !tasks.containsKey(job.id()) && declaresSchedule(job)).toList();
 	}
 
-	private static boolean declaresSchedule(LockAttribute job) {
+	private static boolean declaresSchedule(JobDefinition job) {
 		return AnnotatedElementUtils.getMergedRepeatableAnnotations(job.method(), Scheduled.class)
 			.stream()
 			.anyMatch(JobOperations::isRecurring);
@@ -261,12 +258,8 @@ public final class JobOperations {
 		return tasks;
 	}
 
-	private @Nullable LockAttribute findJob(String name) {
-		return this.postProcessor.singletonJobs()
-			.stream()
-			.filter((job) -> job.name().equals(name))
-			.findFirst()
-			.orElse(null);
+	private @Nullable JobDefinition findJob(String name) {
+		return this.jobs.all().stream().filter((job) -> job.name().equals(name)).findFirst().orElse(null);
 	}
 
 	/**
@@ -277,7 +270,7 @@ public final class JobOperations {
 	 * @throws IllegalStateException if the job's lock is held
 	 */
 	public Optional<String> start(String name, String user) {
-		LockAttribute job = findJob(name);
+		JobDefinition job = findJob(name);
 		List<JobTask> tasks = (job != null) ? tasksByJobId().get(job.id()) : null;
 		if (job == null || tasks == null) {
 			return Optional.empty();
@@ -302,7 +295,7 @@ public final class JobOperations {
 	 * @return whether the job has a schedule in this context
 	 */
 	public boolean setPaused(String name, boolean paused, String user) {
-		LockAttribute job = findJob(name);
+		JobDefinition job = findJob(name);
 		if (job == null || !(declaresSchedule(job) || tasksByJobId().containsKey(job.id()))) {
 			return false;
 		}
@@ -318,7 +311,7 @@ public final class JobOperations {
 	 * @return whether there was an execution to cancel
 	 */
 	public boolean cancel(String name, String user) {
-		LockAttribute job = findJob(name);
+		JobDefinition job = findJob(name);
 		return job != null && JobCancellation.cancel(this.repository.registry(), job, user);
 	}
 

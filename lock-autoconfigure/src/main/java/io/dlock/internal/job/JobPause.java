@@ -5,8 +5,6 @@ import java.time.temporal.ChronoUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-import io.dlock.internal.aop.JobExecution;
-
 /**
  * The latest pause or resumption of a job's schedule, which all instances share as
  * metadata of the job's lock.

@@ -14,7 +14,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
-import io.dlock.internal.aop.LockAttribute;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,7 +38,7 @@ public final class JobPoller implements AutoCloseable {
 	private final AtomicBoolean started = new AtomicBoolean();
 
 	/** The result of the latest successful poll, by job name. */
-	private final Map<String, JobReport> statuses = new ConcurrentHashMap<>();
+	private final Map<String, JobReport> reports = new ConcurrentHashMap<>();
 
 	/** The current problem, by job name. */
 	private final Map<String, String> problems = new ConcurrentHashMap<>();
@@ -92,7 +91,7 @@ public final class JobPoller implements AutoCloseable {
 	}
 
 	private void logUnscheduledJobs() {
-		List<LockAttribute> unscheduled = this.operations.findUnscheduled();
+		List<JobDefinition> unscheduled = this.operations.findUnscheduled();
 		if (unscheduled.isEmpty()) {
 			return;
 		}
@@ -108,7 +107,7 @@ public final class JobPoller implements AutoCloseable {
 
 	/** Returns the names of the jobs that can be scheduled. */
 	public Set<String> jobNames() {
-		return this.operations.schedulableJobs().map(LockAttribute::name).collect(Collectors.toSet());
+		return this.operations.schedulableJobs().map(JobDefinition::name).collect(Collectors.toSet());
 	}
 
 	/**
@@ -116,8 +115,8 @@ public final class JobPoller implements AutoCloseable {
 	 * epoch seconds, or NaN if it is unknown or the job is paused.
 	 */
 	public double lastSuccess(String job) {
-		JobReport status = this.statuses.get(job);
-		Instant lastSuccess = (status != null) ? status.lastSuccess() : null;
+		JobReport report = this.reports.get(job);
+		Instant lastSuccess = (report != null) ? report.lastSuccess() : null;
 		return (lastSuccess != null) ? (double) lastSuccess.getEpochSecond() : Double.NaN;
 	}
 
@@ -147,11 +146,11 @@ public final class JobPoller implements AutoCloseable {
 	}
 
 	/**
-	 * Updates the status of a job, and logs a new problem. A failed execution is not
+	 * Updates the report of a job, and logs a new problem. A failed execution is not
 	 * logged here, because the instance that ran it has done so.
 	 */
 	private void update(JobReport job) {
-		JobReport previous = this.statuses.put(job.name(), job);
+		JobReport previous = this.reports.put(job.name(), job);
 		// The poll that first finds a job overdue may just have started it.
 		boolean newlyOverdue = job.overdueSince() != null && (previous == null || previous.overdueSince() == null);
 		String problem = job.getProblem();

@@ -6,13 +6,12 @@ import java.util.List;
 import java.util.Set;
 
 import io.dlock.annotation.SingletonJob;
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.JobExecution.State;
-import io.dlock.internal.aop.JobPolicy;
+import io.dlock.internal.job.JobExecution.State;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The status of a {@link SingletonJob} for the endpoint, metrics and the log.
+ * What the endpoint, the metrics and the log report about a {@link SingletonJob}. It is
+ * derived from the {@link StoredJobState} and the schedules of this instance.
  *
  * @param name the name of the job, which is unique within the application
  * @param key the key of its lock, or {@code null} if the key is not fixed
@@ -35,7 +34,7 @@ public record JobReport(String name, @Nullable String key, @Nullable String sche
 	/** The schedule of a job whose schedule is disabled on this instance. */
 	public static final String NOT_SCHEDULED = "-";
 
-	/** Creates a status. */
+	/** Creates a report. */
 	public JobReport {
 		if (JobPause.NONE.equals(pause)) {
 			pause = null;

@@ -12,13 +12,12 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledFuture;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 
 import io.dlock.annotation.SingletonJob;
-import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
-import io.dlock.internal.aop.LockAttribute;
 import io.micrometer.observation.ObservationRegistry;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -54,10 +53,13 @@ public final class JobSchedulingConfigurer implements SchedulingConfigurer {
 	/** A class name and a method name, unlike the result of {@code Object.toString()}. */
 	private static final Pattern REACTIVE_TASK_NAME = Pattern.compile("[^@\\s]+\\.[^@.()]+");
 
-	private final LockAnnotationBeanPostProcessor postProcessor;
+	private final JobCatalog jobs;
 
 	/** Whether the application may have jobs. If not, the scheduler is not decorated. */
 	private final BooleanSupplier hasJobs;
+
+	/** Starts a reactive job. */
+	private final Consumer<JobDefinition> subscriber;
 
 	private final Map<JobTask, ScheduledFuture<?>> tasks = new ConcurrentHashMap<>();
 
@@ -71,9 +73,11 @@ public final class JobSchedulingConfigurer implements SchedulingConfigurer {
 	 * Creates a configurer.
 	 * @param hasJobs returns whether the application may have jobs
 	 */
-	public JobSchedulingConfigurer(LockAnnotationBeanPostProcessor postProcessor, BooleanSupplier hasJobs) {
+	public JobSchedulingConfigurer(JobCatalog jobs, BooleanSupplier hasJobs,
+			Supplier<ReactiveJobAdvice> reactiveAdvice) {
+		this.subscriber = (job) -> reactiveAdvice.get().subscribe(job);
 		this.hasJobs = hasJobs;
-		this.postProcessor = postProcessor;
+		this.jobs = jobs;
 	}
 
 	@Override
@@ -86,10 +90,10 @@ public final class JobSchedulingConfigurer implements SchedulingConfigurer {
 		Supplier<ObservationRegistry> observations = () -> Objects
 			.requireNonNullElse(registrar.getObservationRegistry(), ObservationRegistry.NOOP);
 		JobTask fallbackTask = new JobTask(() -> {
-		}, null, scheduler, Schedule.UNKNOWN, Duration.ZERO, observations, this.postProcessor::subscribe);
+		}, null, scheduler, Schedule.UNKNOWN, Duration.ZERO, observations, this.subscriber);
 		this.fallbackTask = fallbackTask;
 		warnIfSpringIsUnsupported(fallbackTask);
-		registrar.setTaskScheduler(new JobScheduler(scheduler, this.postProcessor, this.tasks, observations));
+		registrar.setTaskScheduler(new JobScheduler(scheduler, this.jobs, this.subscriber, this.tasks, observations));
 	}
 
 	/** Verifies that the two private fields of Spring that dlock reads still exist. */
@@ -113,7 +117,7 @@ public final class JobSchedulingConfigurer implements SchedulingConfigurer {
 		return this.tasks.keySet();
 	}
 
-	private record JobScheduler(TaskScheduler delegate, LockAnnotationBeanPostProcessor postProcessor,
+	private record JobScheduler(TaskScheduler delegate, JobCatalog jobs, Consumer<JobDefinition> subscriber,
 			Map<JobTask, ScheduledFuture<?>> tasks,
 			Supplier<ObservationRegistry> observations) implements TaskScheduler {
 
@@ -170,9 +174,9 @@ public final class JobSchedulingConfigurer implements SchedulingConfigurer {
 		 */
 		private ScheduledFuture<?> register(Runnable task, Schedule schedule, Instant startTime,
 				Function<Runnable, @Nullable ScheduledFuture<?>> submit) {
-			LockAttribute job;
+			JobDefinition job;
 			if (JobTask.unwrap(task) instanceof ScheduledMethodRunnable method) {
-				job = this.postProcessor.find(method.getTarget(), method.getMethod());
+				job = this.jobs.find(method.getTarget(), method.getMethod());
 				if (job == null && hasShedLock(method)) {
 					return submit.apply(task);
 				}
@@ -181,8 +185,7 @@ public final class JobSchedulingConfigurer implements SchedulingConfigurer {
 				job = findReactiveJob(task);
 			}
 			JobTask jobTask = new JobTask(task, job, this.delegate, schedule,
-					Duration.between(getClock().instant(), startTime), this.observations,
-					this.postProcessor::subscribe);
+					Duration.between(getClock().instant(), startTime), this.observations, this.subscriber);
 			ScheduledFuture<?> future = submit.apply(jobTask);
 			// An application may submit any number of one-time tasks, which must not pile
 			// up.
@@ -199,13 +202,13 @@ public final class JobSchedulingConfigurer implements SchedulingConfigurer {
 		 * displays. An unidentified task counts as code that calls a job, so it is still
 		 * safe.
 		 */
-		private @Nullable LockAttribute findReactiveJob(Runnable task) {
+		private @Nullable JobDefinition findReactiveJob(Runnable task) {
 			Class<?> type = JobTask.unwrap(task).getClass();
 			if (!type.getName().startsWith("org.springframework.scheduling.annotation.")) {
 				return null;
 			}
 			String name = task.toString();
-			List<LockAttribute> jobs = this.postProcessor.findReactiveJobs(name);
+			List<JobDefinition> jobs = this.jobs.findReactiveJobs(name);
 			if (jobs.size() > 1) {
 				logger
 					.warn("{} are reactive methods of the same class, so dlock cannot tell their schedules apart until"

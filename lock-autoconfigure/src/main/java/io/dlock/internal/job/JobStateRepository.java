@@ -13,10 +13,8 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 import io.dlock.LockRegistry;
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.JobExecution.State;
-import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.InternalRegistry;
+import io.dlock.internal.job.JobExecution.State;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.Metadata;
 import org.slf4j.Logger;
@@ -67,14 +65,14 @@ final class JobStateRepository {
 		return (InternalRegistry) this.registry.get();
 	}
 
-	static String requireKey(LockAttribute job) {
+	static String requireKey(JobDefinition job) {
 		String key = job.key();
 		Assert.notNull(key, () -> "The key of job '" + job.name() + "' cannot be computed");
 		return key;
 	}
 
 	/** Reads the current state of a job from the store. */
-	StoredJobState read(LockAttribute job, String key) {
+	StoredJobState read(JobDefinition job, String key) {
 		return read(job, registry().describe(key));
 	}
 
@@ -82,7 +80,7 @@ final class JobStateRepository {
 	 * Returns the state of a job, given the status of its lock. Updates the cache, and
 	 * restores any state that the store has lost.
 	 */
-	StoredJobState read(LockAttribute job, LockStatus lock) {
+	StoredJobState read(JobDefinition job, LockStatus lock) {
 		Instant loggedAt = Objects.requireNonNullElse(JobMetadata.readTimestamp(lock, JobMetadata.lastLoggedName(job)),
 				Instant.EPOCH);
 		this.lastLogged.merge(job.id(), loggedAt.toEpochMilli(), Math::max);
@@ -96,7 +94,7 @@ final class JobStateRepository {
 				outcomes.crashDetectedAt(history));
 	}
 
-	private JobHistory readHistory(LockAttribute job, LockStatus lock) {
+	private JobHistory readHistory(JobDefinition job, LockStatus lock) {
 		JobHistory stored = JobMetadata.readHistory(lock, job);
 		long holderToken = StoredJobState.holderToken(lock);
 		String instanceId = registry().instanceId();
@@ -115,7 +113,7 @@ final class JobStateRepository {
 	 * this instance. If two instances overwrite each other's report, the next read
 	 * repairs it.
 	 */
-	private JobHistory applyLateOutcomes(LockAttribute job, LockStatus lock, JobHistory history) {
+	private JobHistory applyLateOutcomes(JobDefinition job, LockStatus lock, JobHistory history) {
 		String name = JobMetadata.lateOutcomesName(job);
 		JobHistory reported = JobHistory.parse(lock.metadata().get(name));
 		List<JobExecution> lateOutcomes = outcomes(job).lateOutcomes(history, reported.executions());
@@ -125,11 +123,11 @@ final class JobStateRepository {
 		return MissingOutcomeResolver.apply(history, lateOutcomes);
 	}
 
-	private MissingOutcomeResolver outcomes(LockAttribute job) {
+	private MissingOutcomeResolver outcomes(JobDefinition job) {
 		return this.outcomes.computeIfAbsent(job.id(), (id) -> new MissingOutcomeResolver());
 	}
 
-	private JobPause readPause(LockAttribute job, LockStatus lock) {
+	private JobPause readPause(JobDefinition job, LockStatus lock) {
 		JobPause stored = JobPause.parse(lock.metadata().getOrDefault(JobMetadata.pauseName(job), ""));
 		JobPause cached = cachedPause(job);
 		JobPause latest = Objects.requireNonNull(this.pauses.merge(job.id(), stored, JobPause::latest));
@@ -142,7 +140,7 @@ final class JobStateRepository {
 		return latest;
 	}
 
-	JobPause cachedPause(LockAttribute job) {
+	JobPause cachedPause(JobDefinition job) {
 		return this.pauses.getOrDefault(job.id(), JobPause.NONE);
 	}
 
@@ -151,20 +149,20 @@ final class JobStateRepository {
 	}
 
 	/** Records when a job first had a task's schedule, unless that is already stored. */
-	void recordSchedule(StoredJobState snapshot, JobTask task) {
-		String name = JobMetadata.scheduledSinceName(snapshot.job(), task);
-		if (!snapshot.lock().metadata().containsKey(name)) {
-			writeAsync(snapshot.job(), JobMetadata.timestamp(name, snapshot.now()));
+	void recordSchedule(StoredJobState state, JobTask task) {
+		String name = JobMetadata.scheduledSinceName(state.job(), task);
+		if (!state.lock().metadata().containsKey(name)) {
+			writeAsync(state.job(), JobMetadata.timestamp(name, state.now()));
 		}
 	}
 
 	/** Caches the start of a local execution, which its claim has already stored. */
-	void recordStart(LockAttribute job, JobHistory history) {
+	void recordStart(JobDefinition job, JobHistory history) {
 		this.histories.put(job.id(), history);
 	}
 
 	/** Caches the end of a local execution, which the release of its lock will store. */
-	void recordEnd(LockAttribute job, JobHistory history) {
+	void recordEnd(JobDefinition job, JobHistory history) {
 		JobExecution ended = history.executions().get(0);
 		outcomes(job).remember(ended, true);
 		this.skippedCounts.merge(job.name(), ended.skipped(), Integer::sum);
@@ -175,14 +173,14 @@ final class JobStateRepository {
 	 * Records that an execution has lost its lock, although it may still be working.
 	 * Otherwise, work that hangs would look like a crash to other instances.
 	 */
-	void recordLockLoss(LockAttribute job, String key, JobHistory history) {
+	void recordLockLoss(JobDefinition job, String key, JobHistory history) {
 		outcomes(job).remember(history.executions().get(0), false);
 		cacheUnlessSuperseded(job, history);
 		registry().writeMetadataEventually(key, JobMetadata.history(job, history));
 	}
 
 	/** If an execution was slow to stop, the next one may already have started. */
-	private void cacheUnlessSuperseded(LockAttribute job, JobHistory history) {
+	private void cacheUnlessSuperseded(JobDefinition job, JobHistory history) {
 		this.histories.merge(job.id(), history,
 				(cached, updated) -> (cached.writerToken() > updated.writerToken()) ? cached : updated);
 	}
@@ -193,7 +191,7 @@ final class JobStateRepository {
 	 * time of the request. Scheduled times after the request therefore still run, even if
 	 * the execution took that long to clean up.
 	 */
-	void completeCancellation(LockAttribute job, String key, JobExecution ended) {
+	void completeCancellation(JobDefinition job, String key, JobExecution ended) {
 		CompletableFuture<Void> unused = registry().describeAsync(key).thenAccept((lock) -> {
 			JobHistory stored = JobMetadata.readHistory(lock, job);
 			JobExecution latest = stored.latest();
@@ -205,14 +203,14 @@ final class JobStateRepository {
 	}
 
 	/** Pauses or resumes a job cluster-wide, and returns once the store has confirmed. */
-	void setPaused(LockAttribute job, boolean paused, String user) {
+	void setPaused(JobDefinition job, boolean paused, String user) {
 		String key = requireKey(job);
-		StoredJobState snapshot = read(job, key);
-		JobPause current = snapshot.pause();
+		StoredJobState state = read(job, key);
+		JobPause current = state.pause();
 		if (current.active() != paused) {
 			// The time is also the token, so it must increase even if the clock has not.
 			Instant earliest = current.changedAt().plusMillis(1);
-			JobPause changed = new JobPause(paused, snapshot.now().isAfter(earliest) ? snapshot.now() : earliest, user);
+			JobPause changed = new JobPause(paused, state.now().isAfter(earliest) ? state.now() : earliest, user);
 			registry().writeMetadata(key, JobMetadata.pause(job, changed)).join();
 			this.pauses.merge(job.id(), changed, JobPause::latest);
 		}
@@ -224,12 +222,12 @@ final class JobStateRepository {
 	 * before the pause and stalled, and the store now rejects its claim. If an execution
 	 * holds the lock, the token stays unchanged so that its outcome can be recorded.
 	 */
-	private void invalidatePendingClaims(LockAttribute job, String key) {
-		StoredJobState snapshot = read(job, key);
-		JobHistory history = snapshot.history();
-		if (!history.isLockedByLatest(snapshot.lock().holder())) {
+	private void invalidatePendingClaims(JobDefinition job, String key) {
+		StoredJobState state = read(job, key);
+		JobHistory history = state.history();
+		if (!history.isLockedByLatest(state.lock().holder())) {
 			// Tokens follow the store's clock, so this also exceeds any lost token.
-			long nowMicros = ChronoUnit.MICROS.between(Instant.EPOCH, snapshot.now());
+			long nowMicros = ChronoUnit.MICROS.between(Instant.EPOCH, state.now());
 			long token = Math.max(history.writerToken() + 1, nowMicros);
 			registry().writeMetadata(key, JobMetadata.history(job, new JobHistory(token, history.executions()))).join();
 		}
@@ -239,16 +237,16 @@ final class JobStateRepository {
 	 * Logs the presumed crashes that no instance has logged yet. They are logged oldest
 	 * first, because everything before the latest logged problem counts as logged.
 	 */
-	void logCrashes(StoredJobState snapshot) {
-		List<JobExecution> crashes = snapshot.history()
+	void logCrashes(StoredJobState state) {
+		List<JobExecution> crashes = state.history()
 			.executions()
 			.stream()
 			.filter((execution) -> execution.state() == State.FAILED && execution.duration() == null)
 			.sorted(Comparator.comparing(JobExecution::startedAt))
 			.toList();
 		for (JobExecution crash : crashes) {
-			if (markLogged(snapshot.job(), crash.startedAt())) {
-				logger.warn("{} for {} is presumed to have failed on {}. {}", snapshot.job(), crash.scheduledTime(),
+			if (markLogged(state.job(), crash.startedAt())) {
+				logger.warn("{} for {} is presumed to have failed on {}. {}", state.job(), crash.scheduledTime(),
 						crash.instanceId(), crash.detail());
 			}
 		}
@@ -259,7 +257,7 @@ final class JobStateRepository {
 	 * @param time when the problem occurred
 	 * @return whether this instance is the first to see it, and should therefore log it
 	 */
-	boolean markLogged(LockAttribute job, Instant time) {
+	boolean markLogged(JobDefinition job, Instant time) {
 		if (this.lastLogged.getOrDefault(job.id(), 0L) >= time.toEpochMilli()) {
 			return false;
 		}
@@ -269,7 +267,7 @@ final class JobStateRepository {
 	}
 
 	/** Failures are ignored, because a later read repeats any write that matters. */
-	private void writeAsync(LockAttribute job, Metadata metadata) {
+	private void writeAsync(JobDefinition job, Metadata metadata) {
 		CompletableFuture<Void> unused = registry().writeMetadata(requireKey(job), metadata);
 	}
 

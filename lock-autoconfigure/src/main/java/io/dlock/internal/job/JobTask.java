@@ -16,7 +16,6 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 import io.dlock.annotation.SingletonJob;
-import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.aop.ReactiveMethods;
 import io.micrometer.observation.ObservationRegistry;
 import org.jspecify.annotations.Nullable;
@@ -54,7 +53,7 @@ final class JobTask implements SchedulingAwareRunnable {
 
 	private final Supplier<ObservationRegistry> observations;
 
-	private final Consumer<LockAttribute> subscriber;
+	private final Consumer<JobDefinition> subscriber;
 
 	private final Schedule schedule;
 
@@ -73,8 +72,8 @@ final class JobTask implements SchedulingAwareRunnable {
 	 * @param job the job that the delegate invokes, or {@code null} if it is other code
 	 * @param subscriber starts a reactive job
 	 */
-	JobTask(Runnable delegate, @Nullable LockAttribute job, TaskScheduler scheduler, Schedule schedule,
-			Duration initialDelay, Supplier<ObservationRegistry> observations, Consumer<LockAttribute> subscriber) {
+	JobTask(Runnable delegate, @Nullable JobDefinition job, TaskScheduler scheduler, Schedule schedule,
+			Duration initialDelay, Supplier<ObservationRegistry> observations, Consumer<JobDefinition> subscriber) {
 		this.delegate = delegate;
 		this.scheduler = scheduler;
 		this.observations = observations;
@@ -141,7 +140,7 @@ final class JobTask implements SchedulingAwareRunnable {
 		return Collections.unmodifiableSet(this.jobIds);
 	}
 
-	void addJob(LockAttribute job) {
+	void addJob(JobDefinition job) {
 		this.jobIds.add(job.id());
 	}
 
@@ -159,7 +158,7 @@ final class JobTask implements SchedulingAwareRunnable {
 	 * trigger is unaware of executions on other instances and polling does not start it.
 	 * @param now the current time of the store
 	 */
-	void scheduleCheckIfSoon(LockAttribute job, Instant dueAt, Instant now) {
+	void scheduleCheckIfSoon(JobDefinition job, Instant dueAt, Instant now) {
 		FireTimes fireTimes = this.schedule.fireTimes();
 		Instant schedulerTime = (fireTimes != null) ? fireTimes.clock().instant() : now;
 		Instant leadingTime = schedulerTime.isAfter(now) ? schedulerTime : now;
@@ -172,7 +171,7 @@ final class JobTask implements SchedulingAwareRunnable {
 	}
 
 	/** Schedules a check of a job, replacing any pending check as outdated. */
-	void scheduleCheck(LockAttribute job, Duration delay) {
+	void scheduleCheck(JobDefinition job, Duration delay) {
 		try {
 			ScheduledFuture<?> check = scheduleOnce(new ScheduledInvocation(this, null, invocationOf(job)), delay);
 			ScheduledFuture<?> previous = (check != null) ? this.checks.put(job.id(), check) : null;
@@ -186,7 +185,7 @@ final class JobTask implements SchedulingAwareRunnable {
 	}
 
 	/** Returns whether a check is running the job or waiting for a scheduler thread. */
-	boolean isCheckInProgress(LockAttribute job) {
+	boolean isCheckInProgress(JobDefinition job) {
 		ScheduledFuture<?> check = this.checks.get(job.id());
 		return check != null && !check.isDone() && check.getDelay(TimeUnit.NANOSECONDS) <= 0;
 	}
@@ -206,7 +205,7 @@ final class JobTask implements SchedulingAwareRunnable {
 	 * Returns an invocation of the job without the application code around it, observed
 	 * like a {@code @Scheduled} method.
 	 */
-	private Runnable invocationOf(LockAttribute job) {
+	private Runnable invocationOf(JobDefinition job) {
 		if (isJob()) {
 			return this.delegate;
 		}
@@ -225,7 +224,7 @@ final class JobTask implements SchedulingAwareRunnable {
 	 * @return a future that completes with whether the job has acquired its lock, or
 	 * exceptionally if it could not start
 	 */
-	CompletableFuture<Boolean> startManually(LockAttribute job, String user) {
+	CompletableFuture<Boolean> startManually(JobDefinition job, String user) {
 		CompletableFuture<Boolean> started = new CompletableFuture<>();
 		ScheduledInvocation invocation = new ScheduledInvocation(this, user, () -> {
 			try {
@@ -247,7 +246,7 @@ final class JobTask implements SchedulingAwareRunnable {
 	}
 
 	/** Withdraws a call that cannot start, so that it does not run unexpectedly later. */
-	private void submitManualExecution(ScheduledInvocation invocation, LockAttribute job) {
+	private void submitManualExecution(ScheduledInvocation invocation, JobDefinition job) {
 		try {
 			ScheduledFuture<?> unused = scheduleOnce(invocation, Duration.ZERO);
 			invocation.decision(job).get(MANUAL_START_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);

@@ -7,8 +7,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
 import io.dlock.annotation.SingletonJob;
-import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.aop.ReactiveMethods;
+import io.dlock.internal.core.CallContext;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 
@@ -66,12 +66,12 @@ final class ScheduledInvocation implements SchedulingAwareRunnable {
 	}
 
 	/** Returns a future that completes with whether an execution of a job was claimed. */
-	CompletableFuture<Boolean> decision(LockAttribute job) {
+	CompletableFuture<Boolean> decision(JobDefinition job) {
 		return this.decisions.computeIfAbsent(job.id(), (id) -> new CompletableFuture<>());
 	}
 
 	/** Supplies the future for a job's decision, before this invocation is submitted. */
-	void reportDecisionTo(LockAttribute job, CompletableFuture<Boolean> decision) {
+	void reportDecisionTo(JobDefinition job, CompletableFuture<Boolean> decision) {
 		this.decisions.put(job.id(), decision);
 	}
 
@@ -80,7 +80,7 @@ final class ScheduledInvocation implements SchedulingAwareRunnable {
 	 * @return whether this is its first call, which is the one that may claim an
 	 * execution
 	 */
-	boolean markCalled(LockAttribute job) {
+	boolean markCalled(JobDefinition job) {
 		return this.calledJobIds.add(job.id());
 	}
 
@@ -88,7 +88,7 @@ final class ScheduledInvocation implements SchedulingAwareRunnable {
 	 * Prevents a job from running, unless its call has already begun. This races with the
 	 * scheduler's thread in {@link #markCalled}, and exactly one of them wins.
 	 */
-	void withdraw(LockAttribute job, Throwable reason) {
+	void withdraw(JobDefinition job, Throwable reason) {
 		if (markCalled(job)) {
 			decision(job).completeExceptionally(reason);
 		}
@@ -119,11 +119,10 @@ final class ScheduledInvocation implements SchedulingAwareRunnable {
 	/**
 	 * Attaches the thread's scheduled invocation to a method invocation, which may later
 	 * switch threads, and proceeds. A call with arguments is always direct, because a
-	 * retry on another instance could not reproduce them.
-	 * @param nested whether the caller is another job, which makes this a direct call
+	 * retry on another instance could not reproduce them. So is a call from another job.
 	 */
-	static @Nullable Object attach(MethodInvocation invocation, boolean nested) throws Throwable {
-		boolean direct = nested || ReactiveMethods.parameterCount(invocation.getMethod()) > 0;
+	static @Nullable Object attach(MethodInvocation invocation) throws Throwable {
+		boolean direct = CallContext.isInJob() || ReactiveMethods.parameterCount(invocation.getMethod()) > 0;
 		// Spring calls a reactive method once, at startup, and subscribes for each
 		// trigger.
 		boolean deferred = !direct && ReactiveMethods.isReactive(invocation);

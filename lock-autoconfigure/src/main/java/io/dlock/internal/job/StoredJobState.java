@@ -4,15 +4,13 @@ import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
 
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.job.MissingOutcomeResolver.PendingOutcome;
 import io.dlock.internal.store.LockStore.LockStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The state of a job as of one read from the store. Claiming, polling and the dashboard
- * all derive their view from a snapshot.
+ * all derive their view from it.
  *
  * @param history the reconciled history, including executions that the store has lost
  * @param pause the latest pause or resumption
@@ -20,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param crashDetectedAt when this instance found that the lock of the latest scheduled
  * execution had expired, or {@code null} if that execution has not crashed
  */
-record StoredJobState(LockAttribute job, LockStatus lock, JobHistory history, JobPause pause,
+record StoredJobState(JobDefinition job, LockStatus lock, JobHistory history, JobPause pause,
 		@Nullable PendingOutcome pendingOutcome, @Nullable Instant crashDetectedAt) {
 
 	/** Returns the fencing token of the lock's holder, or 0 if the lock is free. */

@@ -1,5 +1,41 @@
 /**
- * Decides when, and on which instance, a scheduled job runs.
+ * Implements {@link io.dlock.annotation.SingletonJob}: decides when and on which instance
+ * a job runs, and records the outcome.
+ *
+ * <h2>From trigger to outcome</h2>
+ * <ol>
+ * <li><strong>Trigger.</strong> Spring's scheduler runs a
+ * {@link io.dlock.internal.job.JobTask}, in which
+ * {@link io.dlock.internal.job.JobSchedulingConfigurer} has wrapped the application's
+ * task. Its {@link io.dlock.internal.job.ScheduledInvocation} marks the call as
+ * scheduled. Retries, {@link io.dlock.internal.job.JobPoller} and the manual executions
+ * of {@link io.dlock.internal.job.JobOperations} start here too.
+ * <li><strong>Claim.</strong> The call reaches
+ * {@link io.dlock.internal.job.JobInterceptor}, where
+ * {@link io.dlock.internal.job.ExecutionClaimer} claims the execution that is due.
+ * {@link io.dlock.internal.job.ExecutionPlanner} holds all rules for what is due,
+ * including retries and misfires.
+ * <li><strong>Method.</strong> {@link io.dlock.internal.job.JobInvocation} runs the
+ * method under its lock.
+ * <li><strong>Outcome.</strong> {@link io.dlock.internal.job.ClaimedExecution} records
+ * the outcome and schedules any retry. If the lock disappears without an outcome,
+ * {@link io.dlock.internal.job.MissingOutcomeResolver} decides when to presume a crash.
+ * </ol>
+ * A reactive job takes the same steps for each subscription, through the
+ * {@link io.dlock.internal.job.ReactiveJobAdvice}.
+ *
+ * <h2>Adding an attribute</h2>
+ * <ol>
+ * <li>Declare it in {@link io.dlock.annotation.SingletonJob}.
+ * <li>Read it in {@link io.dlock.internal.job.JobAnnotationParser}, and keep it in
+ * {@link io.dlock.internal.job.JobDefinition}, which every step above receives. An
+ * attribute that affects <em>when</em> the job runs belongs in
+ * {@link io.dlock.internal.job.JobPolicyParser} and
+ * {@link io.dlock.internal.job.JobPolicy} instead, because the planner sees only the
+ * policy.
+ * <li>Apply it in the step that it affects. To show it to operators, add it to
+ * {@link io.dlock.internal.job.JobReport}.
+ * </ol>
  *
  * <h2>Why a scheduled execution runs once</h2>
  * <p>
@@ -22,26 +58,12 @@
  * <p>
  * A scheduled time runs again only as a retry, if the job has {@code maxRetries}, or
  * after the store has lost the history or its clock has been set back substantially.
- *
- * <h2>Reading order</h2>
- * <ol>
- * <li>{@link io.dlock.internal.job.ExecutionClaimer} performs steps 1 to 3, and
- * {@link io.dlock.internal.job.ClaimedExecution} step 4.
- * <li>{@link io.dlock.internal.job.ExecutionPlanner} holds all rules for step 2,
- * including retries and misfires. For a cron schedule, see its {@code nextFireTime}.
- * <li>{@link io.dlock.internal.job.JobHistory} is the history, which
- * {@link io.dlock.internal.job.JobStateRepository} reads and writes.
- * <li>The store performs the compare-and-set: see {@code grant_to_requester} in
- * {@code acquire.lua} for Redis, and {@link io.dlock.internal.store.LockState#acquire}
- * for the other stores.
- * <li>{@link io.dlock.internal.job.MissingOutcomeResolver} decides when an execution
- * whose lock has disappeared is presumed to have crashed.
- * <li>{@link io.dlock.internal.job.JobSchedulingConfigurer} wraps each of Spring's
- * scheduled tasks in a {@link io.dlock.internal.job.JobTask}, whose
- * {@link io.dlock.internal.job.ScheduledInvocation} identifies a call as scheduled.
- * <li>{@link io.dlock.internal.job.JobPoller} finds executions that no trigger has
- * started, and {@link io.dlock.internal.job.JobOperations} serves operators.
- * </ol>
+ * <p>
+ * {@link io.dlock.internal.job.JobStateRepository} reads the
+ * {@link io.dlock.internal.job.JobHistory} as part of a
+ * {@link io.dlock.internal.job.StoredJobState}. The store performs the compare-and-set:
+ * see {@code grant_to_requester} in {@code acquire.lua} for Redis, and
+ * {@link io.dlock.internal.store.LockState#acquire} for the other stores.
  */
 @NullMarked
 package io.dlock.internal.job;

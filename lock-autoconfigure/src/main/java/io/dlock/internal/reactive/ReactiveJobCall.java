@@ -6,14 +6,13 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 import io.dlock.DistributedLock;
 import io.dlock.LeaseGroup;
-import io.dlock.LockKind;
 import io.dlock.LockTimeoutException;
-import io.dlock.internal.aop.ExecutionCoordinator.Claim;
-import io.dlock.internal.aop.ExecutionCoordinator.ScheduledExecution;
-import io.dlock.internal.aop.LockAttribute;
-import io.dlock.internal.aop.LockInterceptor;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.DefaultLeaseGroup;
+import io.dlock.internal.job.Claim;
+import io.dlock.internal.job.ClaimedExecution;
+import io.dlock.internal.job.JobDefinition;
+import io.dlock.internal.job.JobInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -32,13 +31,13 @@ import org.springframework.util.ReflectionUtils;
  * for each trigger, so the subscribing thread determines whether a call is scheduled. A
  * call that is skipped completes empty.
  */
-record ReactiveJobCall(LockInterceptor interceptor, LockAttribute job, MethodInvocation invocation,
+record ReactiveJobCall(JobInterceptor interceptor, JobDefinition job, MethodInvocation invocation,
 		ReactiveInvocation call) {
 
 	private static final Logger logger = LoggerFactory.getLogger(ReactiveJobCall.class);
 
 	/** Starts a job as Spring's scheduler would, without waiting for it. */
-	static void invokeAndSubscribe(LockAttribute job) {
+	static void invokeAndSubscribe(JobDefinition job) {
 		Object bean = job.bean().get();
 		Method method = AopUtils.selectInvocableMethod(job.method(), bean.getClass());
 		ReflectionUtils.makeAccessible(method);
@@ -48,16 +47,16 @@ record ReactiveJobCall(LockInterceptor interceptor, LockAttribute job, MethodInv
 		subscribeInBackground(job, Flux.from(ReactiveInvocation.adapterFor(job.method()).toPublisher(result)));
 	}
 
-	private static void subscribeInBackground(LockAttribute job, Flux<Object> execution) {
+	private static void subscribeInBackground(JobDefinition job, Flux<Object> execution) {
 		Disposable unused = execution.subscribe(null, (failure) -> logger.warn("{} failed", job, failure));
 	}
 
 	Flux<Object> toFlux() {
 		return Flux.deferContextual((context) -> {
-			String key = this.job.resolveKeys(this.invocation.getArguments()).get(0);
+			String key = this.job.keyTemplate().evaluate(this.invocation.getArguments());
 			// Only a scheduled call blocks, on the scheduler's thread, for its claim.
 			Claim claim = isInJob(context) ? Claim.DIRECT : this.interceptor.claim(this.job, key, this.invocation);
-			ScheduledExecution execution = claim.execution();
+			ClaimedExecution execution = claim.execution();
 			if (execution != null) {
 				return runClaimed(execution, context);
 			}
@@ -74,7 +73,7 @@ record ReactiveJobCall(LockInterceptor interceptor, LockAttribute job, MethodInv
 	 * Even a stream ignores its subscriber's cancellation here. Spring cancels as soon as
 	 * the application context begins to close, which would defeat a graceful shutdown.
 	 */
-	private Flux<Object> runClaimed(ScheduledExecution execution, ContextView subscriberContext) {
+	private Flux<Object> runClaimed(ClaimedExecution execution, ContextView subscriberContext) {
 		Flux<Object> run = LockedSubscription.holding(new DefaultLeaseGroup(List.of(execution.lease())),
 				(enclosing, leases, context) -> toWork(enclosing, leases, execution, context));
 		if (!execution.hasFixedDelay()) {
@@ -87,7 +86,7 @@ record ReactiveJobCall(LockInterceptor interceptor, LockAttribute job, MethodInv
 	}
 
 	private Flux<Object> runIfFree(String key) {
-		List<DistributedLock> locks = this.interceptor.obtainLocks(this.job, List.of(key), LockKind.JOB);
+		List<DistributedLock> locks = List.of(this.interceptor.obtainLock(this.job, key));
 		AtomicBoolean acquired = new AtomicBoolean();
 		return LockedSubscription
 			.acquiring(locks, this.job.waitTimeout(), this.call.isStream(), (enclosing, leases, context) -> {
@@ -100,7 +99,7 @@ record ReactiveJobCall(LockInterceptor interceptor, LockAttribute job, MethodInv
 			});
 	}
 
-	private LockedWork<Object> toWork(CallContext enclosing, LeaseGroup leases, @Nullable ScheduledExecution execution,
+	private LockedWork<Object> toWork(CallContext enclosing, LeaseGroup leases, @Nullable ClaimedExecution execution,
 			ContextView context) {
 		return this.call.toWork(this.interceptor.createInvocation(this.job, enclosing, leases, execution), context);
 	}

@@ -4,32 +4,31 @@ import java.util.List;
 import java.util.function.Predicate;
 
 import io.dlock.DistributedLock;
-import io.dlock.LockKind;
-import io.dlock.internal.aop.LockAttribute;
-import io.dlock.internal.aop.LockInterceptor;
 import io.dlock.internal.aop.ReactiveAdvice;
+import io.dlock.internal.aop.WithLockAttribute;
+import io.dlock.internal.aop.WithLockInterceptor;
+import io.dlock.internal.job.JobDefinition;
+import io.dlock.internal.job.JobInterceptor;
+import io.dlock.internal.job.ReactiveJobAdvice;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 
 /**
- * {@link ReactiveAdvice} for every type that Spring can adapt to Reactor. Nothing happens
- * before a subscription, and each subscription resolves the keys again.
+ * The advice for every type that Spring can adapt to Reactor. Nothing happens before a
+ * subscription, and each subscription resolves the keys again.
  */
-public final class ReactorAdvice implements ReactiveAdvice {
+public final class ReactorAdvice implements ReactiveAdvice, ReactiveJobAdvice {
 
 	@Override
-	public Object lock(LockInterceptor interceptor, LockAttribute attribute, MethodInvocation invocation) {
+	public Object lock(WithLockInterceptor interceptor, WithLockAttribute attribute, MethodInvocation invocation) {
 		ReactiveInvocation call = new ReactiveInvocation(invocation);
-		if (!attribute.isWithLock()) {
-			return call.toReturnValue(new ReactiveJobCall(interceptor, attribute, invocation, call).toFlux());
-		}
 		return call.toReturnValue(Flux.defer(() -> {
 			List<String> keys = attribute.resolveKeys(invocation.getArguments());
-			List<DistributedLock> locks = interceptor.obtainLocks(attribute, keys, LockKind.LOCK);
+			List<DistributedLock> locks = interceptor.obtainLocks(attribute, keys);
 			return LockedSubscription.acquiring(locks, attribute.waitTimeout(), call.isStream(), (enclosing, leases,
-					context) -> call.toWork(interceptor.createInvocation(attribute, enclosing, leases, null), context));
+					context) -> call.toWork(interceptor.createInvocation(attribute, enclosing, leases), context));
 		}));
 	}
 
@@ -47,7 +46,13 @@ public final class ReactorAdvice implements ReactiveAdvice {
 	}
 
 	@Override
-	public void subscribe(LockAttribute job) {
+	public Object run(JobInterceptor interceptor, JobDefinition job, MethodInvocation invocation) {
+		ReactiveInvocation call = new ReactiveInvocation(invocation);
+		return call.toReturnValue(new ReactiveJobCall(interceptor, job, invocation, call).toFlux());
+	}
+
+	@Override
+	public void subscribe(JobDefinition job) {
 		ReactiveJobCall.invokeAndSubscribe(job);
 	}
 

@@ -51,7 +51,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 /**
  * Tests for the position of the lock in a method's advisor chain.
  */
-class AdviceOrderTests {
+public class AdviceOrderTests {
 
 	private final AopTestContext application = new AopTestContext();
 
@@ -174,7 +174,7 @@ class AdviceOrderTests {
 
 	@Configuration(proxyBeanMethods = false)
 	@EnableTransactionManagement(proxyTargetClass = true)
-	static class Transactions {
+	public static class Transactions {
 
 		@Bean
 		PlatformTransactionManager transactionManager(AopTestContext application) {

@@ -5,69 +5,87 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.Supplier;
 
 import io.dlock.LockRegistry;
 import io.dlock.event.LockEvent;
-import io.dlock.internal.aop.ExecutionCoordinator.Claim;
 import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.job.Claim;
+import io.dlock.internal.job.ExecutionClaimer;
+import io.dlock.internal.job.JobAnnotationParser;
+import io.dlock.internal.job.JobCatalog;
+import io.dlock.internal.job.JobInterceptor;
 import io.dlock.internal.memory.InMemoryLocks;
 import io.dlock.internal.reactive.ReactorAdvice;
+import io.dlock.internal.worker.WorkerAnnotationParser;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationHandler;
 import io.micrometer.observation.ObservationRegistry;
-import org.aopalliance.intercept.MethodInvocation;
 
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.core.env.MapPropertySource;
+
+import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.BDDMockito.given;
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.withSettings;
 
 /**
  * A minimal application context whose annotated methods use {@link InMemoryLocks}.
  */
-final class AopTestContext {
+public final class AopTestContext {
 
-	static final Duration TIMEOUT = Duration.ofSeconds(20);
-
-	static final ExecutionCoordinator NO_SCHEDULER = new StubCoordinator(() -> Claim.DIRECT);
+	public static final Duration TIMEOUT = Duration.ofSeconds(20);
 
 	private final ObservationRegistry observations = ObservationRegistry.create();
 
 	private final List<String> outcomes = new CopyOnWriteArrayList<>();
 
-	final InMemoryLocks locks = new InMemoryLocks(this::record);
+	public final InMemoryLocks locks = new InMemoryLocks(this::record);
 
 	/** How long {@link #stop()} lets methods finish before it interrupts them. */
-	volatile Duration gracePeriod = Duration.ZERO;
+	public volatile Duration gracePeriod = Duration.ZERO;
 
-	/** The claim that the coordinator returns for calls of a job. */
-	volatile Claim claim = Claim.DIRECT;
+	/** The claim that is returned for calls of a job. */
+	public volatile Claim claim = Claim.DIRECT;
 
 	private final Duration stopTimeout;
 
-	final AnnotationConfigApplicationContext beans = new AnnotationConfigApplicationContext();
+	public final AnnotationConfigApplicationContext beans = new AnnotationConfigApplicationContext();
 
 	private final List<String> log = new CopyOnWriteArrayList<>();
 
 	private volatile boolean registryUsed;
 
-	AopTestContext() {
+	public AopTestContext() {
 		this(TIMEOUT);
 	}
 
 	/** Creates a context that waits at most this long for interrupted methods to end. */
-	AopTestContext(Duration stopTimeout) {
+	public AopTestContext(Duration stopTimeout) {
 		this.stopTimeout = stopTimeout;
 		this.observations.observationConfig().observationHandler(new OutcomeRecorder(this.outcomes));
 		this.beans.registerBean(AopTestContext.class, () -> this);
-		ExecutionCoordinator coordinator = new StubCoordinator(() -> this.claim);
+		ExecutionClaimer claimer = mock(withSettings().stubOnly());
+		given(claimer.claim(any(), any(), any())).willAnswer((call) -> this.claim);
+		LockAttributeSource source = attributeSource(this.beans);
+		JobInterceptor jobs = new JobInterceptor(source, this::registry, claimer, () -> this.observations,
+				ReactorAdvice::new);
 		this.beans.registerBean(LockAnnotationBeanPostProcessor.class,
-				() -> new LockAnnotationBeanPostProcessor(this.beans, this::registry, coordinator,
-						() -> this.observations, ReactorAdvice::new));
-		this.beans.registerBean(PreLockCheckPostProcessor.class, () -> new PreLockCheckPostProcessor(coordinator));
+				() -> new LockAnnotationBeanPostProcessor(this.beans, source, this::registry, () -> this.observations,
+						ReactorAdvice::new, jobs));
+		this.beans.registerBean(PreLockCheckPostProcessor.class,
+				() -> new PreLockCheckPostProcessor((call) -> false, ReactorAdvice::new));
+		this.beans.registerBean(JobCatalog.class, () -> new JobCatalog(source));
+	}
+
+	/** Returns a source that knows all lock annotations. */
+	public static LockAttributeSource attributeSource(ApplicationContext context) {
+		return new LockAttributeSource(context, new WorkerAnnotationParser(), new JobAnnotationParser());
 	}
 
 	/** Starts the context with the given beans and returns the first. */
-	<T> T start(Class<T> bean, Class<?>... others) {
+	public <T> T start(Class<T> bean, Class<?>... others) {
 		this.beans.registerBean(bean);
 		for (Class<?> other : others) {
 			this.beans.registerBean(other);
@@ -76,7 +94,7 @@ final class AopTestContext {
 		return this.beans.getBean(bean);
 	}
 
-	void setProperty(String name, String value) {
+	public void setProperty(String name, String value) {
 		this.beans.getEnvironment().getPropertySources().addFirst(new MapPropertySource(name, Map.of(name, value)));
 	}
 
@@ -86,7 +104,7 @@ final class AopTestContext {
 	}
 
 	/** Whether the interceptor has obtained the registry. */
-	boolean isRegistryUsed() {
+	public boolean isRegistryUsed() {
 		return this.registryUsed;
 	}
 
@@ -96,54 +114,29 @@ final class AopTestContext {
 	}
 
 	/** Returns lock events such as {@code acquired work}, and entries added by tests. */
-	List<String> log() {
+	public List<String> log() {
 		return this.log;
 	}
 
 	/** Returns the {@code outcome} tag of each job observation. */
-	List<String> outcomes() {
+	public List<String> outcomes() {
 		return this.outcomes;
 	}
 
-	boolean isHeld(String key) {
+	public boolean isHeld(String key) {
 		return this.locks.registry().holder(key).isPresent();
 	}
 
 	/** Stops the registry as a graceful shutdown does, and then restarts it. */
-	void stop() {
+	public void stop() {
 		DefaultLockRegistry registry = (DefaultLockRegistry) this.locks.registry();
 		registry.stop(this.gracePeriod, this.stopTimeout);
 		registry.start();
 	}
 
-	void close() {
+	public void close() {
 		this.beans.close();
 		this.locks.close();
-	}
-
-	/** Returns the claim that the test has chosen. */
-	private record StubCoordinator(Supplier<Claim> next) implements ExecutionCoordinator {
-
-		@Override
-		public Claim claim(LockAttribute job, String key, MethodInvocation invocation) {
-			return this.next.get();
-		}
-
-		@Override
-		public boolean isScheduled(MethodInvocation invocation) {
-			return false;
-		}
-
-		@Override
-		public Object attach(MethodInvocation invocation, boolean nested) throws Throwable {
-			return invocation.proceed();
-		}
-
-		@Override
-		public Object proceedWithAttached(MethodInvocation invocation) throws Throwable {
-			return invocation.proceed();
-		}
-
 	}
 
 	private record OutcomeRecorder(List<String> outcomes) implements ObservationHandler<Observation.Context> {

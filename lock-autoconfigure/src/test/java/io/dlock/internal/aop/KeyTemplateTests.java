@@ -18,6 +18,7 @@ import java.util.Set;
 import java.util.UUID;
 
 import io.dlock.annotation.SingletonJob;
+import io.dlock.annotation.WithLock;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -133,11 +134,14 @@ class KeyTemplateTests {
 	void createWhenParameterNamesAreUnavailableThrowsException(String key) throws NoSuchMethodException {
 		Method compiledWithoutNames = String.class.getMethod("concat", String.class);
 		assertThatIllegalArgumentException()
-			.isThrownBy(() -> new KeyTemplate(key, compiledWithoutNames, new StaticListableBeanFactory()))
+			.isThrownBy(
+					() -> new KeyTemplate(key, WithLock.class, compiledWithoutNames, new StaticListableBeanFactory()))
 			.withMessageContaining("'#id'")
 			.withMessageContaining("Compile with -parameters");
-		assertThat(new KeyTemplate("order:#{#a0}", compiledWithoutNames, new StaticListableBeanFactory())
-			.evaluate(new Object[] { "7" })).isEqualTo("order:7");
+		assertThat(
+				new KeyTemplate("order:#{#a0}", WithLock.class, compiledWithoutNames, new StaticListableBeanFactory())
+					.evaluate(new Object[] { "7" }))
+			.isEqualTo("order:7");
 	}
 
 	@Test
@@ -172,7 +176,8 @@ class KeyTemplateTests {
 
 	private static String evaluate(String key, @Nullable Object... arguments) {
 		StaticListableBeanFactory beans = new StaticListableBeanFactory(Map.of("region", new Order("eu")));
-		return new KeyTemplate(key, ReflectionUtils.findMethod(KeyTemplateTests.class, "job", (Class<?>[]) null), beans)
+		return new KeyTemplate(key, WithLock.class,
+				ReflectionUtils.findMethod(KeyTemplateTests.class, "job", (Class<?>[]) null), beans)
 			.evaluate(arguments);
 	}
 

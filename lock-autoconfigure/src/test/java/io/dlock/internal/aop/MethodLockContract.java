@@ -38,15 +38,15 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests that apply to both {@link WithLock} and {@link SingletonJob}, for each
  * {@link ResultType}. All methods use the key "work".
  */
-abstract class MethodLockContract {
+public abstract class MethodLockContract {
 
-	static final Duration TIMEOUT = AopTestContext.TIMEOUT;
+	protected static final Duration TIMEOUT = AopTestContext.TIMEOUT;
 
-	final AopTestContext context = new AopTestContext();
+	protected final AopTestContext context = new AopTestContext();
 
-	final Methods methods;
+	protected final Methods methods;
 
-	MethodLockContract(Class<? extends Methods> methods, Class<?>... others) {
+	protected MethodLockContract(Class<? extends Methods> methods, Class<?>... others) {
 		this.methods = this.context.start(methods, others);
 	}
 
@@ -229,7 +229,7 @@ abstract class MethodLockContract {
 	}
 
 	/** Advances the clock until the call has completed. */
-	void advanceClockUntilDone(CompletableFuture<?> call) {
+	protected void advanceClockUntilDone(CompletableFuture<?> call) {
 		advanceClockUntilDone(this.context, call);
 	}
 
@@ -248,7 +248,7 @@ abstract class MethodLockContract {
 	 * Waits until a held lock has the given number of waiters. Other keys are ignored,
 	 * because a caller of a free lock also counts as a waiter until the store responds.
 	 */
-	void awaitWaiters(String key, int count) {
+	protected void awaitWaiters(String key, int count) {
 		assertThat(this.context.isHeld(key) || count == 0).as("'%s' is held", key).isTrue();
 		DefaultLockRegistry registry = (DefaultLockRegistry) this.context.locks.registry();
 		Awaitility.await()
@@ -260,7 +260,7 @@ abstract class MethodLockContract {
 				.sum() == count);
 	}
 
-	boolean isHeld() {
+	protected boolean isHeld() {
 		return this.context.isHeld("work");
 	}
 
@@ -281,7 +281,7 @@ abstract class MethodLockContract {
 	}
 
 	/** Work that blocks until it is interrupted. */
-	static final class BlockingWork implements Callable<String> {
+	public static final class BlockingWork implements Callable<String> {
 
 		private final CountDownLatch started = new CountDownLatch(1);
 
@@ -300,7 +300,7 @@ abstract class MethodLockContract {
 			}
 		}
 
-		void awaitStart() {
+		public void awaitStart() {
 			await(this.started);
 		}
 

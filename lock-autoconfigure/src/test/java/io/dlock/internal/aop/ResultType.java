@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The ways in which an annotated method can deliver its result.
  */
-enum ResultType {
+public enum ResultType {
 
 	/** The calling thread does the work. */
 	VALUE,
@@ -18,7 +18,7 @@ enum ResultType {
 	/** Another thread does the work. */
 	FUTURE;
 
-	CompletableFuture<String> start(Methods methods, Callable<String> work) throws Exception {
+	public CompletableFuture<String> start(Methods methods, Callable<String> work) throws Exception {
 		return switch (this) {
 			case VALUE -> CompletableFuture.completedFuture(methods.value(work));
 			case FUTURE -> methods.future(work);
@@ -26,7 +26,7 @@ enum ResultType {
 	}
 
 	/** Calls the method on this thread, and waits for its result. */
-	@Nullable String call(Methods methods, Callable<String> work) throws Exception {
+	public @Nullable String call(Methods methods, Callable<String> work) throws Exception {
 		try {
 			return start(methods, work).get(AopTestContext.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
 		}
@@ -36,27 +36,27 @@ enum ResultType {
 	}
 
 	/** Calls the method on another thread. */
-	CompletableFuture<String> callAsync(Methods methods, Callable<String> work) {
+	public CompletableFuture<String> callAsync(Methods methods, Callable<String> work) {
 		Task caller = new Task(() -> call(methods, work));
 		caller.start();
 		return caller;
 	}
 
 	/** One method for each result type. Subclasses add the annotation. */
-	abstract static class Methods {
+	public abstract static class Methods {
 
-		String value(Callable<String> work) throws Exception {
+		public String value(Callable<String> work) throws Exception {
 			return work.call();
 		}
 
-		CompletableFuture<String> future(Callable<String> work) {
+		public CompletableFuture<String> future(Callable<String> work) {
 			Task task = new Task(work);
 			task.start();
 			return task;
 		}
 
 		/** Returns the given future, whose completion the test controls. */
-		CompletableFuture<String> given(CompletableFuture<String> work) {
+		public CompletableFuture<String> given(CompletableFuture<String> work) {
 			return work;
 		}
 

@@ -317,19 +317,19 @@ class WithLockTests extends MethodLockContract {
 
 		@Override
 		@WithLock("work")
-		String value(Callable<String> work) throws Exception {
+		public String value(Callable<String> work) throws Exception {
 			return super.value(work);
 		}
 
 		@Override
 		@WithLock("work")
-		CompletableFuture<String> future(Callable<String> work) {
+		public CompletableFuture<String> future(Callable<String> work) {
 			return super.future(work);
 		}
 
 		@Override
 		@WithLock("work")
-		CompletableFuture<String> given(CompletableFuture<String> work) {
+		public CompletableFuture<String> given(CompletableFuture<String> work) {
 			return super.given(work);
 		}
 
@@ -339,19 +339,19 @@ class WithLockTests extends MethodLockContract {
 
 		@Override
 		@WithLock(key = { "b", "a" }, waitTimeout = "30s", maxHold = "10m")
-		String value(Callable<String> work) throws Exception {
+		public String value(Callable<String> work) throws Exception {
 			return super.value(work);
 		}
 
 		@Override
 		@WithLock(key = { "b", "a" }, waitTimeout = "30s", maxHold = "10m")
-		CompletableFuture<String> future(Callable<String> work) {
+		public CompletableFuture<String> future(Callable<String> work) {
 			return super.future(work);
 		}
 
 		@Override
 		@WithLock(key = { "b", "a" }, waitTimeout = "1h", maxHold = "10m")
-		CompletableFuture<String> given(CompletableFuture<String> work) {
+		public CompletableFuture<String> given(CompletableFuture<String> work) {
 			return super.given(work);
 		}
 

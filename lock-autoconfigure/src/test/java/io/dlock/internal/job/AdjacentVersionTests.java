@@ -11,8 +11,7 @@ import java.util.Set;
 
 import io.dlock.Lease;
 import io.dlock.LockLostException;
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.JobExecution.State;
+import io.dlock.internal.job.JobExecution.State;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockSnapshot;

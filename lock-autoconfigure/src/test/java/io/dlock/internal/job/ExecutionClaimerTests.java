@@ -20,14 +20,9 @@ import io.dlock.LockHolder;
 import io.dlock.LockOptions;
 import io.dlock.annotation.MisfirePolicy;
 import io.dlock.history.ForwardingStore;
-import io.dlock.internal.aop.ExecutionCoordinator.ScheduledExecution;
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.JobExecution.State;
-import io.dlock.internal.aop.JobPolicy;
-import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
-import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.job.JobExecution.State;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore;
@@ -93,7 +88,7 @@ class ExecutionClaimerTests {
 
 	@Test
 	void successIsNotRetriedAfterNetworkFault() {
-		ScheduledExecution execution = this.one.claim(null).orElseThrow();
+		ClaimedExecution execution = this.one.claim(null).orElseThrow();
 		this.one.disconnected = true;
 		end(execution);
 		assertThat(this.two.claim(null)).isEmpty();
@@ -112,15 +107,15 @@ class ExecutionClaimerTests {
 		LockStatus stored = this.one.registry.describe("job");
 		LockStatus empty = new LockStatus(null, List.of(), Map.of(), stored.time());
 		for (Instance instance : List.of(this.one, this.two)) {
-			assertThat(instance.coordinator.repository().read(instance.job, stored).history().executions()).hasSize(2);
-			assertThat(instance.coordinator.repository().read(instance.job, empty).history().executions()).hasSize(2);
+			assertThat(instance.claimer.repository().read(instance.job, stored).history().executions()).hasSize(2);
+			assertThat(instance.claimer.repository().read(instance.job, empty).history().executions()).hasSize(2);
 		}
 	}
 
 	/** Simulates a failover to a replica that has only the start of the execution. */
 	@Test
 	void pollWhenStoreHasLostOutcomeRestoresIt() {
-		ScheduledExecution execution = this.one.claim(null).orElseThrow();
+		ClaimedExecution execution = this.one.claim(null).orElseThrow();
 		String started = storedHistory();
 		end(execution);
 		Awaitility.await().until(() -> storedHistory().contains(State.SUCCEEDED.name()));
@@ -135,12 +130,12 @@ class ExecutionClaimerTests {
 	/** A deployment can both interrupt an execution and change its schedule. */
 	@Test
 	void interruptedExecutionIsRestartedAfterScheduleChange() {
-		ScheduledExecution execution = this.one.claim(null).orElseThrow();
+		ClaimedExecution execution = this.one.claim(null).orElseThrow();
 		execution.end(State.INTERRUPTED, "");
 		execution.lease().close();
 		for (String cron : List.of("0 0 0 1 1 *", "0 0 0 29 2 *")) {
 			this.two.schedule = Schedule.of(new FireTimes(new CronTrigger(cron)));
-			ScheduledExecution restarted = this.two.claim(null).orElseThrow();
+			ClaimedExecution restarted = this.two.claim(null).orElseThrow();
 			assertThat(restarted.execution().scheduledTime()).isEqualTo(execution.execution().scheduledTime());
 			restarted.end(State.INTERRUPTED, "");
 			restarted.lease().close();
@@ -163,7 +158,7 @@ class ExecutionClaimerTests {
 	@ParameterizedTest
 	@CsvSource({ "FAILED, CANCELLED", "INTERRUPTED, CANCELLED", "SUCCEEDED, SUCCEEDED" })
 	void executionThatEndsBeforeLearningOfCancellationIsNotRetried(State end, State recorded) {
-		ScheduledExecution execution = this.one.claim(null).orElseThrow();
+		ClaimedExecution execution = this.one.claim(null).orElseThrow();
 		assertThat(cancelJob()).isPresent();
 		execution.end(end, "");
 		execution.lease().close();
@@ -175,7 +170,7 @@ class ExecutionClaimerTests {
 	/** The work may ignore the interrupt and continue for hours. */
 	@Test
 	void cancelledExecutionIsCancellingUntilItEnds() {
-		ScheduledExecution execution = this.one.claim(null).orElseThrow();
+		ClaimedExecution execution = this.one.claim(null).orElseThrow();
 		assertThat(cancelJob()).isPresent();
 		for (Instance instance : List.of(this.one, this.two)) {
 			assertThat(instance.poll().history().executions()).singleElement()
@@ -198,7 +193,7 @@ class ExecutionClaimerTests {
 	 */
 	@Test
 	void cancelWhenStoreClockIsAheadDoesNotRunTimeAgain() {
-		ScheduledExecution execution = this.one.claim(null).orElseThrow();
+		ClaimedExecution execution = this.one.claim(null).orElseThrow();
 		assertThat(Operator.revoke(this.two.registry, "job", (lock) -> JobCancellation.createMetadata(
 				new LockStatus(lock.holder(), List.of(), lock.metadata(), lock.time().plus(HOUR.multipliedBy(4))),
 				"ann")))
@@ -210,7 +205,7 @@ class ExecutionClaimerTests {
 
 	@Test
 	void cancelWhenExecutionHasFailedAbandonsRetries() {
-		ScheduledExecution execution = this.one.claim(null).orElseThrow();
+		ClaimedExecution execution = this.one.claim(null).orElseThrow();
 		execution.end(State.FAILED, "full disk");
 		execution.lease().close();
 		assertThat(ExecutionPlanner.nextAttempt(this.two.poll().history().executions(), 1, JobPause.NONE)).isEqualTo(2);
@@ -231,11 +226,11 @@ class ExecutionClaimerTests {
 	/** The cancelled execution cleans up for longer than its lock is kept. */
 	@Test
 	void endDoesNotOverwriteLaterExecution() {
-		ScheduledExecution cancelled = this.one.claim("ann").orElseThrow();
+		ClaimedExecution cancelled = this.one.claim("ann").orElseThrow();
 		assertThat(cancelJob()).isPresent();
 		cancelled.lease().close();
 		Awaitility.await().until(() -> this.one.registry.holder("job").isEmpty());
-		ScheduledExecution later = this.one.claim("bob").orElseThrow();
+		ClaimedExecution later = this.one.claim("bob").orElseThrow();
 		cancelled.end(State.CANCELLED, "");
 		assertThat(this.one.poll().history().executions().get(0)).isEqualTo(later.execution());
 	}
@@ -248,10 +243,10 @@ class ExecutionClaimerTests {
 		LockStatus now = new LockStatus(new GrantId("job", "web-1", 1).holder(7, HOUR), List.of(),
 				Map.of(HISTORY, "7 9 9 - RUNNING 1 0 web-1 \n0 0 3 SUCCEEDED 1 0 web-1 "), Instant.now());
 		for (LockStatus response : List.of(now, before, now)) {
-			this.one.coordinator.onPoll(this.one.coordinator.repository().read(this.one.job, response), List.of());
+			this.one.claimer.onPoll(this.one.claimer.repository().read(this.one.job, response), List.of());
 		}
 		assertThat(output).doesNotContain("failed");
-		assertThat(this.one.coordinator.repository().read(this.one.job, now).history().isRunning()).isTrue();
+		assertThat(this.one.claimer.repository().read(this.one.job, now).history().isRunning()).isTrue();
 	}
 
 	private String storedHistory() {
@@ -272,7 +267,7 @@ class ExecutionClaimerTests {
 	void manualExecutionDuringOutageIsNotReportedAsLate(CapturedOutput output) {
 		this.one.losesResponses = true;
 		assertThat(this.one.claim("ann")).isEmpty();
-		this.one.coordinator.logLateJobs();
+		this.one.claimer.logLateJobs();
 		assertThat(output).doesNotContain("were late");
 		verify(this.one.scheduler, never()).schedule(any(Runnable.class), any(Trigger.class));
 
@@ -282,7 +277,7 @@ class ExecutionClaimerTests {
 		this.one.losesResponses = false;
 		Awaitility.await("the claim is released").until(() -> this.one.registry.holder("job").isEmpty());
 		assertThat(this.one.claim(null)).isPresent();
-		this.one.coordinator.logLateJobs();
+		this.one.claimer.logLateJobs();
 		assertThat(output).containsOnlyOnce("These jobs were late because the lock store was unavailable: job");
 	}
 
@@ -321,7 +316,7 @@ class ExecutionClaimerTests {
 	void readDoesNotAffectNextExecution() {
 		JobTask task = this.one.task();
 		LockStatus status = this.one.registry.describe("job");
-		NextExecution next = this.one.coordinator.repository().read(this.one.job, status).next(task);
+		NextExecution next = this.one.claimer.repository().read(this.one.job, status).next(task);
 		assertThat(JobHistory.EMPTY.isDue(next, status.time())).isTrue();
 		assertThat(this.one.claim(null)).isPresent();
 	}
@@ -359,7 +354,7 @@ class ExecutionClaimerTests {
 		assertThat(lock.metadata()).containsOnlyKeys("job since cron 0 0 2 * * * UTC",
 				"job since cron 0 0 2 * * * Europe/Berlin");
 		LockStatus later = new LockStatus(null, List.of(), lock.metadata(), start.plus(HOUR));
-		assertThat(this.one.coordinator.repository().read(this.one.job, later).scheduledSince(tasks.get(0)))
+		assertThat(this.one.claimer.repository().read(this.one.job, later).scheduledSince(tasks.get(0)))
 			.isEqualTo(start);
 	}
 
@@ -411,11 +406,11 @@ class ExecutionClaimerTests {
 	@Test
 	void endCountsSkippedTimes() {
 		this.one.schedule = Schedule.ofFixedRate(Duration.ofMillis(5));
-		ScheduledExecution execution = this.one.claim(null).orElseThrow();
+		ClaimedExecution execution = this.one.claim(null).orElseThrow();
 		TestApplications.sleep(Duration.ofMillis(20));
 		end(execution);
-		assertThat(this.one.coordinator.repository().skippedCount("job")).isPositive();
-		assertThat(this.two.coordinator.repository().skippedCount("job")).isZero();
+		assertThat(this.one.claimer.repository().skippedCount("job")).isPositive();
+		assertThat(this.two.claimer.repository().skippedCount("job")).isZero();
 	}
 
 	@Test
@@ -424,7 +419,7 @@ class ExecutionClaimerTests {
 		assertThat(this.two.claim(null)).isEmpty();
 		assertThat(this.two.poll().next(this.two.task())).isEqualTo(NextExecution.NEVER);
 		assertThat(output).containsOnlyOnce("Job 'job' was paused by ann at 2");
-		ScheduledExecution execution = this.two.claim("bob").orElseThrow();
+		ClaimedExecution execution = this.two.claim("bob").orElseThrow();
 		execution.end(State.FAILED, "");
 		execution.lease().close();
 		assertThat(this.one.claim(null)).isEmpty();
@@ -471,7 +466,7 @@ class ExecutionClaimerTests {
 
 	@Test
 	void pauseDoesNotDiscardOutcomeOfRunningExecution() {
-		ScheduledExecution execution = this.one.claim(null).orElseThrow();
+		ClaimedExecution execution = this.one.claim(null).orElseThrow();
 		this.two.pause(true);
 		assertThat(this.one.poll().history().isRunning()).isTrue();
 		assertThat(execution.end(State.FAILED, "full disk")).as("not retried").isNull();
@@ -488,24 +483,24 @@ class ExecutionClaimerTests {
 		this.two.poll();
 		LockStatus empty = new LockStatus(null, List.of(), Map.of(), Instant.now());
 		this.store.clear();
-		assertThat(this.one.coordinator.repository().read(this.one.job, empty).pause().active()).isTrue();
+		assertThat(this.one.claimer.repository().read(this.one.job, empty).pause().active()).isTrue();
 		this.two.poll();
 		assertThat(this.store.describe("job").toCompletableFuture().join().metadata().get("job paused"))
 			.endsWith(" paused by ann");
 	}
 
-	private static void end(ScheduledExecution execution, State state) {
+	private static void end(ClaimedExecution execution, State state) {
 		execution.end(state, "");
 		execution.lease().close();
 	}
 
-	private static void end(ScheduledExecution execution) {
+	private static void end(ClaimedExecution execution) {
 		end(execution, State.SUCCEEDED);
 	}
 
 	private static final class Instance extends ForwardingStore {
 
-		private final LockAttribute job = job("job");
+		private final JobDefinition job = job("job");
 
 		private Schedule schedule = Schedule.ofFixedRate(HOUR);
 
@@ -513,7 +508,7 @@ class ExecutionClaimerTests {
 
 		private final DefaultLockRegistry registry;
 
-		private final ExecutionClaimer coordinator;
+		private final ExecutionClaimer claimer;
 
 		private Runnable beforeClaim = () -> {
 		};
@@ -530,12 +525,12 @@ class ExecutionClaimerTests {
 			this.registry = new DefaultLockRegistry(this,
 					new LeaseSettings(name, Duration.ofSeconds(10), Duration.ofMillis(200)), List.of());
 			this.registry.start();
-			this.coordinator = new ExecutionClaimer(() -> this.registry);
+			this.claimer = new ExecutionClaimer(() -> this.registry);
 		}
 
-		private static LockAttribute job(String name) {
-			LockAttribute job = spy(new LockAttribute(() -> name, ClassUtils.getMethod(Runnable.class, "run"), name,
-					() -> name, new JobPolicy(1, null, MisfirePolicy.RUN_ONCE), false, List.of(), Duration.ZERO,
+		private static JobDefinition job(String name) {
+			JobDefinition job = spy(new JobDefinition(() -> name, ClassUtils.getMethod(Runnable.class, "run"), name,
+					() -> name, new JobPolicy(1, null, MisfirePolicy.RUN_ONCE), false, null, Duration.ZERO,
 					Duration.ZERO, LockOptions.defaults()));
 			willReturn(name).given(job).key();
 			return job;
@@ -547,24 +542,24 @@ class ExecutionClaimerTests {
 		}
 
 		StoredJobState poll(JobTask... tasks) {
-			StoredJobState state = this.coordinator.repository().read(this.job, this.registry.describe("job"));
-			this.coordinator.onPoll(state, List.of(tasks));
+			StoredJobState state = this.claimer.repository().read(this.job, this.registry.describe("job"));
+			this.claimer.onPoll(state, List.of(tasks));
 			return state;
 		}
 
 		boolean markOverdueLogged(Instant since) {
-			LockAnnotationBeanPostProcessor jobs = mock();
-			given(jobs.singletonJobs()).willReturn(List.of(this.job));
-			return new JobOperations(jobs, this.coordinator, mock()).markOverdueLogged(
+			JobCatalog jobs = mock();
+			given(jobs.all()).willReturn(List.of(this.job));
+			return new JobOperations(jobs, this.claimer, mock()).markOverdueLogged(
 					new JobReport("job", "job", null, JobPolicy.NONE, false, null, since, null, null, null, null));
 		}
 
 		void pause(boolean paused) {
-			this.coordinator.repository().setPaused(this.job, paused, "ann");
+			this.claimer.repository().setPaused(this.job, paused, "ann");
 		}
 
-		Optional<ScheduledExecution> claim(@Nullable String user) {
-			return this.coordinator.tryClaim(this.job, "job", new ScheduledInvocation(task(), user, this.job::invoke));
+		Optional<ClaimedExecution> claim(@Nullable String user) {
+			return this.claimer.tryClaim(this.job, "job", new ScheduledInvocation(task(), user, mock()));
 		}
 
 		@Override

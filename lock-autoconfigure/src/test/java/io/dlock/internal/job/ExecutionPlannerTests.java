@@ -7,7 +7,6 @@ import java.time.ZoneOffset;
 import java.util.List;
 
 import io.dlock.annotation.MisfirePolicy;
-import io.dlock.internal.aop.JobPolicy;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

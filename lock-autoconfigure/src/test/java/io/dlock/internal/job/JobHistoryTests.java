@@ -3,8 +3,7 @@ package io.dlock.internal.job;
 import java.time.Duration;
 import java.time.Instant;
 
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.JobExecution.State;
+import io.dlock.internal.job.JobExecution.State;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

@@ -11,8 +11,7 @@ import java.util.function.Consumer;
 
 import io.dlock.annotation.SingletonJob;
 import io.dlock.context.CurrentJob;
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.JobExecution.State;
+import io.dlock.internal.job.JobExecution.State;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;

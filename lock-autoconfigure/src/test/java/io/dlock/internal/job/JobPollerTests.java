@@ -5,9 +5,7 @@ import java.time.Instant;
 import java.util.List;
 
 import io.dlock.annotation.MisfirePolicy;
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.JobExecution.State;
-import io.dlock.internal.aop.JobPolicy;
+import io.dlock.internal.job.JobExecution.State;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;

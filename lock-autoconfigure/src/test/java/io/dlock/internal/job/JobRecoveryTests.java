@@ -22,7 +22,6 @@ import io.dlock.annotation.MisfirePolicy;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.context.CurrentJob;
-import io.dlock.internal.aop.JobExecution;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;
 import org.junit.jupiter.api.Tag;

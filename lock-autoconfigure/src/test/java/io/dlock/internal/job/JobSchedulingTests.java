@@ -15,7 +15,6 @@ import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.annotation.SingletonJob;
-import io.dlock.internal.aop.JobExecution;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;

@@ -15,9 +15,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.JobExecution.State;
-import io.dlock.internal.aop.JobPolicy;
+import io.dlock.internal.job.JobExecution.State;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.scheduling.support.CronTrigger;

@@ -3,7 +3,6 @@ package io.dlock.internal.job;
 import java.util.stream.LongStream;
 
 import io.dlock.annotation.MisfirePolicy;
-import io.dlock.internal.aop.JobPolicy;
 import io.dlock.internal.job.JobSimulation.Bug;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;

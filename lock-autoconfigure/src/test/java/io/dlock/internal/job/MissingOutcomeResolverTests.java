@@ -11,14 +11,10 @@ import java.util.function.Supplier;
 import io.dlock.LockOptions;
 import io.dlock.annotation.MisfirePolicy;
 import io.dlock.history.ForwardingStore;
-import io.dlock.internal.aop.ExecutionCoordinator.ScheduledExecution;
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.JobExecution.State;
-import io.dlock.internal.aop.JobPolicy;
-import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.LeaseSettings;
 import io.dlock.internal.core.ManualTimer;
+import io.dlock.internal.job.JobExecution.State;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.LockStore.Metadata;
@@ -86,7 +82,7 @@ class MissingOutcomeResolverTests {
 		this.backoff = Duration.ofSeconds(backoff);
 		Instance runner = start("runner");
 		Instance observer = start("observer");
-		ScheduledExecution execution = runner.claim().orElseThrow();
+		ClaimedExecution execution = runner.claim().orElseThrow();
 		this.instances.forEach(Instance::disconnect);
 		end(execution, State.SUCCEEDED);
 		advanceClock(outage);
@@ -104,7 +100,7 @@ class MissingOutcomeResolverTests {
 	void instanceThatStartsAfterOutageWaitsForOutcome(int backoff, int lag) {
 		this.backoff = Duration.ofSeconds(backoff);
 		Instance runner = start("runner");
-		ScheduledExecution execution = runner.claim().orElseThrow();
+		ClaimedExecution execution = runner.claim().orElseThrow();
 		runner.disconnect();
 		end(execution, State.SUCCEEDED);
 		advanceClock(40);
@@ -202,13 +198,13 @@ class MissingOutcomeResolverTests {
 		this.schedule = Schedule.ofFixedRate(Duration.ofSeconds(2));
 		Instance runner = start("runner");
 		Instance observer = start("observer");
-		ScheduledExecution execution = runner.claim().orElseThrow();
+		ClaimedExecution execution = runner.claim().orElseThrow();
 		this.instances.forEach(Instance::disconnect);
 		end(execution, State.SUCCEEDED);
 		advanceClock(12);
 		observer.reconnect();
 		assertWaitsFor(observer, 2);
-		ScheduledExecution next = observer.claim().orElseThrow();
+		ClaimedExecution next = observer.claim().orElseThrow();
 		assertThat(next.execution().attempt()).isOne();
 		runner.reconnect();
 		advanceClock(5);
@@ -224,7 +220,7 @@ class MissingOutcomeResolverTests {
 	void lateOutcomeCorrectsPresumedCrash() {
 		Instance runner = start("runner");
 		Instance observer = start("observer");
-		ScheduledExecution execution = runner.claim().orElseThrow();
+		ClaimedExecution execution = runner.claim().orElseThrow();
 		runner.disconnect();
 		end(execution, State.SUCCEEDED);
 		advanceClock(11);
@@ -239,7 +235,7 @@ class MissingOutcomeResolverTests {
 	void pauseDuringWaitDoesNotDiscardOutcome() {
 		Instance runner = start("runner");
 		Instance observer = start("observer");
-		ScheduledExecution execution = runner.claim().orElseThrow();
+		ClaimedExecution execution = runner.claim().orElseThrow();
 		runner.disconnect();
 		end(execution, State.SUCCEEDED);
 		advanceClock(11);
@@ -263,7 +259,7 @@ class MissingOutcomeResolverTests {
 	@Test
 	void cancellationAfterMaxHoldPreventsRetry() {
 		Instance observer = start("observer");
-		ScheduledExecution execution = exceedMaxHold(observer);
+		ClaimedExecution execution = exceedMaxHold(observer);
 		observer.cancel();
 		end(execution, State.FAILED);
 		advanceClock(30);
@@ -278,9 +274,9 @@ class MissingOutcomeResolverTests {
 		assertThat(observer.states()).containsExactly(State.ABANDONED);
 	}
 
-	private ScheduledExecution exceedMaxHold(Instance observer) {
+	private ClaimedExecution exceedMaxHold(Instance observer) {
 		this.options = LockOptions.defaults().withMaxHold(Duration.ofSeconds(15));
-		ScheduledExecution execution = start("runner").claim().orElseThrow();
+		ClaimedExecution execution = start("runner").claim().orElseThrow();
 		advanceClock(16);
 		await().until(() -> observer.states().equals(List.of(State.FAILED)));
 		return execution;
@@ -314,7 +310,7 @@ class MissingOutcomeResolverTests {
 	void executionThatIsCancelledAndPausedReachesFinalState(State end, int seconds, State expected) {
 		Instance runner = start("runner");
 		Instance observer = start("observer");
-		ScheduledExecution execution = runner.claim().orElseThrow();
+		ClaimedExecution execution = runner.claim().orElseThrow();
 		runner.disconnect();
 		observer.cancel();
 		end(execution, end);
@@ -331,7 +327,7 @@ class MissingOutcomeResolverTests {
 	void cancelledExecutionReachesFinalStateAfterNextOneHasStarted(State end) {
 		Instance runner = start("runner");
 		Instance observer = start("observer");
-		ScheduledExecution execution = runner.claim().orElseThrow();
+		ClaimedExecution execution = runner.claim().orElseThrow();
 		observer.cancel();
 		advanceClock(11);
 		end(observer.claim("ann").orElseThrow(), State.SUCCEEDED);
@@ -357,7 +353,7 @@ class MissingOutcomeResolverTests {
 		assertThat(instance.claim()).isEmpty();
 		instance.reconnect();
 		assertThat(instance.claim()).isEmpty();
-		instance.coordinator.logLateJobs();
+		instance.claimer.logLateJobs();
 		assertThat(output).doesNotContain("were late");
 	}
 
@@ -377,7 +373,7 @@ class MissingOutcomeResolverTests {
 		runner.disconnect();
 	}
 
-	private static void end(ScheduledExecution execution, State state) {
+	private static void end(ClaimedExecution execution, State state) {
 		execution.end(state, "");
 		execution.lease().close();
 	}
@@ -394,8 +390,8 @@ class MissingOutcomeResolverTests {
 
 	private final class Instance extends ForwardingStore {
 
-		private final LockAttribute job = spy(new LockAttribute(() -> KEY, ClassUtils.getMethod(Runnable.class, "run"),
-				KEY, () -> KEY, MissingOutcomeResolverTests.this.policy, false, List.of(), null, Duration.ZERO,
+		private final JobDefinition job = spy(new JobDefinition(() -> KEY, ClassUtils.getMethod(Runnable.class, "run"),
+				KEY, () -> KEY, MissingOutcomeResolverTests.this.policy, false, null, null, Duration.ZERO,
 				MissingOutcomeResolverTests.this.options));
 
 		private final JobTask task = new JobTask(mock(), null, mock(), MissingOutcomeResolverTests.this.schedule,
@@ -403,7 +399,7 @@ class MissingOutcomeResolverTests {
 
 		private final DefaultLockRegistry registry;
 
-		private final ExecutionClaimer coordinator;
+		private final ExecutionClaimer claimer;
 
 		private @Nullable StoreListener listener;
 
@@ -420,20 +416,20 @@ class MissingOutcomeResolverTests {
 					new LeaseSettings(name, Duration.ofSeconds(10), Duration.ofSeconds(2)), List.of(),
 					() -> MissingOutcomeResolverTests.this.time);
 			this.registry.start();
-			this.coordinator = new ExecutionClaimer(() -> this.registry);
+			this.claimer = new ExecutionClaimer(() -> this.registry);
 		}
 
-		Optional<ScheduledExecution> claim() {
+		Optional<ClaimedExecution> claim() {
 			return claim(null);
 		}
 
-		Optional<ScheduledExecution> claim(@Nullable String user) {
-			return this.coordinator.tryClaim(this.job, KEY, new ScheduledInvocation(this.task, user, this.job::invoke));
+		Optional<ClaimedExecution> claim(@Nullable String user) {
+			return this.claimer.tryClaim(this.job, KEY, new ScheduledInvocation(this.task, user, mock()));
 		}
 
 		StoredJobState poll() {
-			StoredJobState state = this.coordinator.repository().read(this.job, this.registry.describe(KEY));
-			this.coordinator.onPoll(state, List.of());
+			StoredJobState state = this.claimer.repository().read(this.job, this.registry.describe(KEY));
+			this.claimer.onPoll(state, List.of());
 			return state;
 		}
 
@@ -442,7 +438,7 @@ class MissingOutcomeResolverTests {
 		}
 
 		void pause() {
-			this.coordinator.repository().setPaused(this.job, true, "ann");
+			this.claimer.repository().setPaused(this.job, true, "ann");
 		}
 
 		void cancel() {

@@ -8,8 +8,7 @@ import java.time.ZoneOffset;
 import java.util.List;
 import java.util.stream.Stream;
 
-import io.dlock.internal.aop.JobExecution;
-import io.dlock.internal.aop.JobExecution.State;
+import io.dlock.internal.job.JobExecution.State;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,4 +1,4 @@
-package io.dlock.internal.aop;
+package io.dlock.internal.job;
 
 import java.time.Duration;
 import java.util.Map;
@@ -6,6 +6,7 @@ import java.util.Properties;
 
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
+import io.dlock.internal.aop.AopTestContext;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -40,8 +41,7 @@ class JobNameTests {
 		this.context.setProperty("spring.application.name", "shop");
 		this.context.setProperty("report.lock", "daily-report");
 		this.context.start(Jobs.class);
-		assertThat(this.context.beans.getBean(LockAnnotationBeanPostProcessor.class).singletonJobs())
-			.extracting(LockAttribute::name)
+		assertThat(this.context.beans.getBean(JobCatalog.class).all()).extracting(JobDefinition::name)
 			.containsExactlyInAnyOrder("invoices", "daily-report", "jobNameTests.Jobs.plain",
 					"jobNameTests.Jobs.tenant(String)", "jobNameTests.Jobs.first", "jobNameTests.Jobs.second");
 	}
@@ -51,8 +51,7 @@ class JobNameTests {
 	void defaultKeysAndIdsAreStableAcrossVersions() {
 		this.context.setProperty("spring.application.name", "shop");
 		this.context.start(Defaults.class);
-		assertThat(this.context.beans.getBean(LockAnnotationBeanPostProcessor.class).singletonJobs())
-			.extracting(LockAttribute::id, LockAttribute::key)
+		assertThat(this.context.beans.getBean(JobCatalog.class).all()).extracting(JobDefinition::id, JobDefinition::key)
 			.containsExactlyInAnyOrder(tuple("both", "lock"), tuple("named", "named"),
 					tuple("shop-report", "shop-report"), tuple("shop:jobNameTests.Defaults.key", "report"),
 					tuple("shop:jobNameTests.Defaults.plain", "shop:jobNameTests.Defaults.plain"),
@@ -73,8 +72,8 @@ class JobNameTests {
 		configurer.setProperties(properties);
 		this.context.beans.registerBean(PropertySourcesPlaceholderConfigurer.class, () -> configurer);
 		this.context.start(Placeholders.class);
-		assertThat(this.context.beans.getBean(LockAnnotationBeanPostProcessor.class).singletonJobs())
-			.extracting(LockAttribute::name, LockAttribute::key, LockAttribute::waitTimeout)
+		assertThat(this.context.beans.getBean(JobCatalog.class).all())
+			.extracting(JobDefinition::name, JobDefinition::key, JobDefinition::waitTimeout)
 			.containsExactly(tuple("invoices", "invoices", Duration.ofSeconds(7)));
 	}
 

@@ -1,4 +1,4 @@
-package io.dlock.internal.aop;
+package io.dlock.internal.job;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -8,6 +8,8 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
 import io.dlock.internal.aop.AdviceOrderTests.Transactions;
+import io.dlock.internal.aop.AopTestContext;
+import io.dlock.internal.aop.BeanIntrospector;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -91,8 +93,10 @@ class JobProxyTests {
 		this.context.getBean(PublicJob.class).job();
 		assertThat(this.application.log()).containsExactly("acquired named:a", "released named:a", "acquired hidden",
 				"released hidden");
-		assertThat(this.context.getBean(LockAnnotationBeanPostProcessor.class).singletonJobs()).hasSize(2);
-		assertThat(new LockAttributeSource(this.context).findWorkers("publicJob", PublicJob.class)).hasSize(1);
+		assertThat(this.context.getBean(JobCatalog.class).all()).hasSize(2);
+		assertThat(BeanIntrospector.findMethods(PublicJob.class,
+				(method) -> method.isAnnotationPresent(SingletonWorker.class)))
+			.hasSize(1);
 	}
 
 	/** {@code @Async} has the same limitation. */

@@ -1,4 +1,4 @@
-package io.dlock.internal.aop;
+package io.dlock.internal.job;
 
 import java.time.Instant;
 import java.util.List;
@@ -13,6 +13,8 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.context.CurrentJob;
 import io.dlock.context.CurrentLock;
+import io.dlock.internal.aop.MethodLockContract;
+import io.dlock.internal.aop.ResultType;
 import io.dlock.internal.aop.ResultType.Methods;
 import org.assertj.core.api.Assertions;
 import org.junit.jupiter.api.Test;
@@ -106,19 +108,19 @@ class SingletonJobTests extends MethodLockContract {
 
 		@Override
 		@SingletonJob(key = "work")
-		String value(Callable<String> work) throws Exception {
+		public String value(Callable<String> work) throws Exception {
 			return super.value(work);
 		}
 
 		@Override
 		@SingletonJob(key = "work")
-		CompletableFuture<String> future(Callable<String> work) {
+		public CompletableFuture<String> future(Callable<String> work) {
 			return super.future(work);
 		}
 
 		@Override
 		@SingletonJob(key = "work")
-		CompletableFuture<String> given(CompletableFuture<String> work) {
+		public CompletableFuture<String> given(CompletableFuture<String> work) {
 			return super.given(work);
 		}
 
@@ -128,13 +130,13 @@ class SingletonJobTests extends MethodLockContract {
 
 		@Override
 		@SingletonJob(key = "work", waitTimeout = "${no.such:20s}")
-		String value(Callable<String> work) throws Exception {
+		public String value(Callable<String> work) throws Exception {
 			return super.value(work);
 		}
 
 		@Override
 		@SingletonJob(key = "work", waitTimeout = "${no.such:20s}")
-		CompletableFuture<String> future(Callable<String> work) {
+		public CompletableFuture<String> future(Callable<String> work) {
 			return super.future(work);
 		}
 

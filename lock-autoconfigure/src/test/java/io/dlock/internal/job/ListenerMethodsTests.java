@@ -1,4 +1,4 @@
-package io.dlock.internal.aop;
+package io.dlock.internal.job;
 
 import java.lang.annotation.Repeatable;
 import java.lang.annotation.Retention;
@@ -9,6 +9,7 @@ import java.util.regex.Pattern;
 
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
+import io.dlock.internal.aop.AopTestContext;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;

@@ -1,4 +1,4 @@
-package io.dlock.internal.aop;
+package io.dlock.internal.job;
 
 import java.time.Duration;
 import java.time.Instant;
@@ -6,7 +6,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-import io.dlock.internal.aop.JobExecution.State;
+import io.dlock.internal.job.JobExecution.State;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -99,8 +99,8 @@ final class ExecutionLogger {
 	 * @param retryTime when the execution will be retried, or {@code null}
 	 * @param asynchronous whether the method delivers its result through a future
 	 */
-	record FinishedExecution(LockAttribute job, @Nullable JobExecution claimed, Instant scheduledTime,
-			long fencingToken, Duration duration, InvocationOutcome outcome, @Nullable Instant retryTime,
+	record FinishedExecution(JobDefinition job, @Nullable JobExecution claimed, Instant scheduledTime,
+			long fencingToken, Duration duration, ExecutionOutcome outcome, @Nullable Instant retryTime,
 			boolean asynchronous) {
 	}
 

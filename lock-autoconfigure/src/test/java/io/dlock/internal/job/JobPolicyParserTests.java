@@ -1,4 +1,4 @@
-package io.dlock.internal.aop;
+package io.dlock.internal.job;
 
 import java.time.Duration;
 import java.util.Map;

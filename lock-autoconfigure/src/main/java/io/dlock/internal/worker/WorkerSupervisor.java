@@ -1,4 +1,4 @@
-package io.dlock.internal.aop;
+package io.dlock.internal.worker;
 
 import java.lang.reflect.Method;
 import java.util.Collection;
@@ -13,7 +13,13 @@ import java.util.stream.Stream;
 import io.dlock.LockHolder;
 import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonWorker;
+import io.dlock.internal.aop.IgnoredAnnotationValidator;
+import io.dlock.internal.aop.LockAttribute;
+import io.dlock.internal.aop.LockAttributeSource;
+import io.dlock.internal.aop.LockedMethodValidator;
+import io.dlock.internal.aop.TargetBean;
 import io.dlock.internal.core.InspectableRegistry;
+import io.dlock.internal.job.JobExecution;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,7 +45,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 
 	private final ApplicationContext context;
 
-	private final LockAnnotationBeanPostProcessor postProcessor;
+	private final WorkerBeanCollector collector;
 
 	private final LockAttributeSource attributeSource;
 
@@ -55,12 +61,12 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 
 	private volatile boolean running;
 
-	public WorkerSupervisor(ApplicationContext context, LockAnnotationBeanPostProcessor postProcessor,
-			Supplier<LockRegistry> registry) {
+	public WorkerSupervisor(ApplicationContext context, WorkerBeanCollector collector,
+			LockAttributeSource attributeSource, Supplier<LockRegistry> registry) {
 		this.context = context;
 		this.registry = registry;
-		this.postProcessor = postProcessor;
-		this.attributeSource = postProcessor.attributeSource();
+		this.collector = collector;
+		this.attributeSource = attributeSource;
 	}
 
 	@Override
@@ -76,13 +82,14 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 	private Collection<Worker> findWorkers() {
 		List<String> declared = Stream.of(this.context.getBeanDefinitionNames()).filter(this::declaresWorker).toList();
 		declared.forEach(this.context::getBean); // The bean may be lazy.
-		Map<String, Class<?>> beanClasses = this.postProcessor.collectWorkerBeans();
+		Map<String, Class<?>> beanClasses = this.collector.collectWorkerBeans();
 		Map<String, Worker> workersByKey = new TreeMap<>();
 		for (String beanName : this.context.getBeanDefinitionNames()) {
 			Class<?> beanClass = beanClasses.get(beanName);
 			if (beanClass != null) {
-				for (LockAttribute attribute : this.attributeSource.findWorkers(beanName, beanClass)) {
-					register(beanName, attribute, workersByKey);
+				for (Method method : WorkerBeanCollector.findWorkerMethods(beanClass)) {
+					LockAttribute parsed = this.attributeSource.parse(method, new TargetBean(beanName, beanClass));
+					register(beanName, (WorkerDefinition) parsed, workersByKey);
 				}
 			}
 			else if (declared.contains(beanName)) {
@@ -99,24 +106,26 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 		if (type == null || ScopedProxyUtils.isScopedTarget(beanName)) {
 			return false;
 		}
-		List<Method> methods = LockAttributeSource.findWorkerMethods(ClassUtils.getUserClass(type));
+		List<Method> methods = WorkerBeanCollector.findWorkerMethods(ClassUtils.getUserClass(type));
 		methods.forEach((method) -> validateScope(beanName, method));
 		return !methods.isEmpty();
 	}
 
-	private void register(String beanName, LockAttribute attribute, Map<String, Worker> workersByKey) {
-		validateScope(beanName, attribute.method());
-		Object bean = attribute.bean().get();
-		IgnoredAnnotationValidator.validateMethod(bean, attribute.method());
-		LockedMethodValidator.validateInterceptable(attribute.method(), AopUtils.getTargetClass(bean), bean);
+	private void register(String beanName, WorkerDefinition definition, Map<String, Worker> workersByKey) {
+		validateScope(beanName, definition.method());
+		Object bean = definition.bean().get();
+		new IgnoredAnnotationValidator(this.attributeSource).validateMethod(bean, definition.method());
+		LockedMethodValidator.validateInterceptable(SingletonWorker.class, definition.method(),
+				AopUtils.getTargetClass(bean), bean);
 		// Fails if the bean is a JDK proxy whose interfaces do not declare the method.
-		AopUtils.selectInvocableMethod(attribute.method(), bean.getClass());
-		String key = attribute.resolveKeys(new Object[0]).get(0);
-		Worker duplicate = workersByKey.put(key, new Worker(key, attribute, this.registry, this::isRunning));
+		AopUtils.selectInvocableMethod(definition.method(), bean.getClass());
+		String key = definition.keyTemplate().evaluate(new Object[0]);
+		Worker duplicate = workersByKey.put(key, new Worker(key, definition, this.registry, this::isRunning));
 		if (duplicate != null) {
-			throw new InvalidLockAnnotationException(attribute.method(),
+			throw WorkerAnnotationParser.invalid(definition.method(),
 					"Key '%s' is also used by %s, so only one of them would ever run. Give each worker a unique key"
-						.formatted(key, LockAttribute.describe(duplicate.attribute().method())));
+						.formatted(key,
+								LockAttribute.describe(SingletonWorker.class, duplicate.definition().method())));
 		}
 	}
 
@@ -130,7 +139,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 		String definitionName = beanFactory.containsBeanDefinition(targetName) ? targetName : beanName;
 		BeanDefinition definition = beanFactory.getMergedBeanDefinition(definitionName);
 		if (!definition.isSingleton()) {
-			throw new InvalidLockAnnotationException(method,
+			throw WorkerAnnotationParser.invalid(method,
 					("Bean '%s' has scope '%s', but a worker runs for the life of the application. Move the worker to a"
 							+ " singleton bean that calls the scoped bean for each unit of work")
 						.formatted(beanName, definition.getScope()));
@@ -183,21 +192,21 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 	public Map<String, Boolean> activeByName() {
 		return this.workers.obtain()
 			.stream()
-			.collect(Collectors.toMap((worker) -> worker.attribute().name(), Worker::isActive));
+			.collect(Collectors.toMap((worker) -> worker.definition().name(), Worker::isActive));
 	}
 
 	/** Reads the cluster-wide status of all workers from the store. */
 	public List<WorkerReport> describe(InspectableRegistry registry) {
 		// Send all requests before waiting for the first response.
-		List<CompletableFuture<WorkerReport>> statuses = this.workers.obtain()
+		List<CompletableFuture<WorkerReport>> reports = this.workers.obtain()
 			.stream()
 			.map((worker) -> describeAsync(worker, registry))
 			.toList();
-		return statuses.stream().map(CompletableFuture::join).toList();
+		return reports.stream().map(CompletableFuture::join).toList();
 	}
 
 	private static CompletableFuture<WorkerReport> describeAsync(Worker worker, InspectableRegistry registry) {
-		String name = worker.attribute().name();
+		String name = worker.definition().name();
 		return registry.describeAsync(worker.key())
 			.thenApply((lock) -> new WorkerReport(name, worker.key(), lock.holder(),
 					parseFailures(lock.metadata().get(Worker.FAILURE_METADATA))))

@@ -1,9 +1,11 @@
-package io.dlock.internal.aop;
+package io.dlock.internal.job;
 
 import java.lang.reflect.Method;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+
+import io.dlock.internal.aop.BeanIntrospector;
 
 import org.springframework.boot.context.event.SpringApplicationEvent;
 import org.springframework.context.event.ApplicationContextEvent;

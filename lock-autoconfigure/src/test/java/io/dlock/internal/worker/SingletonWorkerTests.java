@@ -1,4 +1,4 @@
-package io.dlock.internal.aop;
+package io.dlock.internal.worker;
 
 import java.io.IOException;
 import java.util.List;
@@ -15,18 +15,18 @@ import io.dlock.StaleLockException;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.actuate.DlockEndpoint;
-import io.dlock.internal.aop.JobExecution.State;
-import io.dlock.internal.aop.WorkerSupervisor.WorkerReport;
+import io.dlock.internal.aop.AopTestContext;
 import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.job.JobExecution;
+import io.dlock.internal.job.JobExecution.State;
 import io.dlock.internal.memory.InMemoryLocks;
-import io.dlock.internal.reactive.ReactorAdvice;
+import io.dlock.internal.worker.WorkerSupervisor.WorkerReport;
 import io.dlock.testing.EventRecorder;
 import io.dlock.testing.NewThreads;
 import io.dlock.testing.Operator;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;
-import io.micrometer.observation.ObservationRegistry;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -345,11 +345,10 @@ class SingletonWorkerTests {
 				.willReturn(locks.registry().obtain("imports"));
 			context.registerBean(LockRegistry.class, () -> registry);
 			context.registerBean(Imports.class, () -> new Imports(this.work));
-			context.registerBean(LockAnnotationBeanPostProcessor.class,
-					() -> new LockAnnotationBeanPostProcessor(context, () -> registry, AopTestContext.NO_SCHEDULER,
-							() -> ObservationRegistry.NOOP, ReactorAdvice::new));
-			context.registerBean(WorkerSupervisor.class, () -> new WorkerSupervisor(context,
-					context.getBean(LockAnnotationBeanPostProcessor.class), () -> registry));
+			context.registerBean(WorkerBeanCollector.class);
+			context.registerBean(WorkerSupervisor.class,
+					() -> new WorkerSupervisor(context, context.getBean(WorkerBeanCollector.class),
+							AopTestContext.attributeSource(context), () -> registry));
 			context.refresh();
 			context.getBean(WorkerSupervisor.class).onApplicationReady();
 			this.work.awaitCall(1);

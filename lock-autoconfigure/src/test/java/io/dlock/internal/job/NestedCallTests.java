@@ -1,4 +1,4 @@
-package io.dlock.internal.aop;
+package io.dlock.internal.job;
 
 import java.time.Instant;
 import java.util.ArrayList;
@@ -10,9 +10,8 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.context.CurrentJob;
 import io.dlock.context.CurrentLock;
-import io.dlock.internal.aop.ExecutionCoordinator.Claim;
-import io.dlock.internal.aop.ExecutionCoordinator.ScheduledExecution;
-import io.dlock.internal.aop.JobExecution.State;
+import io.dlock.internal.aop.AopTestContext;
+import io.dlock.internal.job.JobExecution.State;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -74,7 +73,7 @@ class NestedCallTests {
 
 	@Test
 	void nestedCallsSeeScheduledExecution() {
-		ScheduledExecution run = mock();
+		ClaimedExecution run = mock();
 		given(run.lease()).willReturn(this.context.locks.registry().obtain("job").tryAcquire().orElseThrow());
 		given(run.execution()).willReturn(new JobExecution(TIME, TIME, null, "one", State.RUNNING, 2, 0, ""));
 		this.context.claim = new Claim(true, run);

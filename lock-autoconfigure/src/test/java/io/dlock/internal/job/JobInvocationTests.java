@@ -1,4 +1,4 @@
-package io.dlock.internal.aop;
+package io.dlock.internal.job;
 
 import java.time.Duration;
 import java.time.Instant;
@@ -14,11 +14,12 @@ import io.dlock.NoRetryException;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.context.CurrentLock;
-import io.dlock.internal.aop.ExecutionCoordinator.Claim;
-import io.dlock.internal.aop.ExecutionCoordinator.ScheduledExecution;
-import io.dlock.internal.aop.JobExecution.State;
+import io.dlock.internal.aop.AopTestContext;
+import io.dlock.internal.aop.LockedInvocation;
 import io.dlock.internal.aop.MethodLockContract.BlockingWork;
+import io.dlock.internal.aop.ResultType;
 import io.dlock.internal.aop.ResultType.Methods;
+import io.dlock.internal.job.JobExecution.State;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -43,10 +44,11 @@ import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.verify;
 
 /**
- * Tests for {@link LockedInvocation}.
+ * Tests for {@link JobInvocation}, including what it inherits from
+ * {@link LockedInvocation}.
  */
 @ExtendWith(OutputCaptureExtension.class)
-class LockedInvocationTests {
+class JobInvocationTests {
 
 	private static final Duration TIMEOUT = AopTestContext.TIMEOUT;
 
@@ -133,7 +135,7 @@ class LockedInvocationTests {
 			Awaitility.await()
 				.until(() -> output.toString()
 					.contains(
-							"Job 'lockedInvocationTests.Jobs.run(Runnable)' is still running 10 seconds after it was interrupted"));
+							"Job 'jobInvocationTests.Jobs.run(Runnable)' is still running 10 seconds after it was interrupted"));
 		}));
 		assertThat(interrupts.get(1) - interrupts.get(0)).isGreaterThan(9_000_000_000L);
 	}
@@ -206,7 +208,7 @@ class LockedInvocationTests {
 	void recordedStateReflectsLossReasonOfLease(LossReason reason, State expected) {
 		Lease lease = mock();
 		willThrow(new LockLostException("work", 1, reason, Instant.now())).given(lease).assertHeld();
-		ScheduledExecution execution = schedule(lease);
+		ClaimedExecution execution = schedule(lease);
 		assertThatExceptionOfType(LockLostException.class).isThrownBy(this.jobs::assertingLock);
 		verify(execution).end(eq(expected), any());
 	}
@@ -237,8 +239,7 @@ class LockedInvocationTests {
 	@ParameterizedTest
 	@EnumSource
 	void noRetryExceptionAbandonsExecution(ResultType resultType) {
-		ScheduledExecution execution = schedule(
-				this.context.locks.registry().obtain("work").tryAcquire().orElseThrow());
+		ClaimedExecution execution = schedule(this.context.locks.registry().obtain("work").tryAcquire().orElseThrow());
 		Methods methods = this.context.beans.getBean(SingletonJobTests.OneKey.class);
 		assertThatIllegalStateException().isThrownBy(() -> resultType.call(methods, () -> {
 			throw new IllegalStateException(new NoRetryException("The file cannot be read"));
@@ -247,8 +248,8 @@ class LockedInvocationTests {
 	}
 
 	/** Makes the next call of a job a scheduled execution with the given lease. */
-	private ScheduledExecution schedule(Lease lease) {
-		ScheduledExecution execution = mock();
+	private ClaimedExecution schedule(Lease lease) {
+		ClaimedExecution execution = mock();
 		given(execution.lease()).willReturn(lease);
 		given(execution.execution())
 			.willReturn(new JobExecution(Instant.now(), Instant.now(), null, "one", State.RUNNING, 1, 0, ""));

@@ -1,4 +1,4 @@
-package io.dlock.internal.aop;
+package io.dlock.internal.worker;
 
 import java.lang.reflect.UndeclaredThrowableException;
 import java.time.Duration;
@@ -9,13 +9,15 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 import io.dlock.Lease;
-import io.dlock.LockKind;
 import io.dlock.LockRegistry;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.annotation.SingletonWorker;
-import io.dlock.internal.aop.JobExecution.State;
+import io.dlock.internal.aop.LockedInvocation;
+import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.LeaseControl;
+import io.dlock.internal.job.JobExecution;
+import io.dlock.internal.job.JobExecution.State;
 import io.dlock.internal.store.LockStore.Metadata;
 import io.micrometer.observation.ObservationRegistry;
 import org.jspecify.annotations.Nullable;
@@ -46,7 +48,7 @@ final class Worker {
 
 	private final String key;
 
-	private final LockAttribute attribute;
+	private final WorkerDefinition definition;
 
 	private final Supplier<LockRegistry> registry;
 
@@ -64,9 +66,9 @@ final class Worker {
 	/** The current invocation, or {@code null} while the lock is not held. */
 	private volatile @Nullable LockedInvocation invocation;
 
-	Worker(String key, LockAttribute attribute, Supplier<LockRegistry> registry, BooleanSupplier enabled) {
+	Worker(String key, WorkerDefinition definition, Supplier<LockRegistry> registry, BooleanSupplier enabled) {
 		this.key = key;
-		this.attribute = attribute;
+		this.definition = definition;
 		this.registry = registry;
 		this.enabled = enabled;
 	}
@@ -75,14 +77,14 @@ final class Worker {
 		return this.key;
 	}
 
-	LockAttribute attribute() {
-		return this.attribute;
+	WorkerDefinition definition() {
+		return this.definition;
 	}
 
 	/** Whether this instance holds the lock and is running the method. */
 	boolean isActive() {
 		LockedInvocation invocation = this.invocation;
-		return invocation != null && invocation.leases().isValid();
+		return invocation != null && invocation.context().leases().isValid();
 	}
 
 	/** Starts a thread, which first waits for the previous thread to terminate. */
@@ -137,13 +139,13 @@ final class Worker {
 			}
 			catch (Throwable ex) {
 				backoff = increase(backoff);
-				logger.error("{} could not be started. Retrying in {} ms", this.attribute, backoff.toMillis(), ex);
+				logger.error("{} could not be started. Retrying in {} ms", this.definition, backoff.toMillis(), ex);
 			}
 		}
 	}
 
 	private Lease acquire() throws InterruptedException {
-		return this.attribute.obtainLock(this.key, LockKind.LEADERSHIP, this.registry.get()).acquire();
+		return this.definition.obtainLock(this.key, this.registry.get()).acquire();
 	}
 
 	/**
@@ -152,14 +154,15 @@ final class Worker {
 	 */
 	private Duration runUnderLock(Lease lease, Duration previousBackoff) {
 		Instant startTime = Instant.now();
-		LockedInvocation invocation = new LockedInvocation(this.attribute, null, new DefaultLeaseGroup(List.of(lease)),
-				null, null, ObservationRegistry.NOOP);
+		CallContext context = new CallContext(null, new DefaultLeaseGroup(List.of(lease)), null);
+		LockedInvocation invocation = new LockedInvocation(this.definition, context, "unobserved",
+				ObservationRegistry.NOOP);
 		this.invocation = invocation;
-		logger.info("{} started on this instance with token {}", this.attribute, lease.fencingToken());
+		logger.info("{} started on this instance with token {}", this.definition, lease.fencingToken());
 		try {
 			return invocation.run(() -> {
 				while (shouldContinue(invocation)) {
-					this.attribute.invoke();
+					this.definition.invoke();
 					Thread.sleep(INVOCATION_DELAY.toMillis());
 				}
 				return Duration.ZERO;
@@ -176,7 +179,7 @@ final class Worker {
 		}
 		finally {
 			this.invocation = null;
-			logger.info("{} stopped on this instance", this.attribute);
+			logger.info("{} stopped on this instance", this.definition);
 		}
 	}
 
@@ -185,7 +188,7 @@ final class Worker {
 	}
 
 	private void recordFailure(Lease lease, Instant startTime, Duration uptime, Throwable failure) {
-		logger.error("{} failed. Releasing its lock so that any instance can restart it", this.attribute, failure);
+		logger.error("{} failed. Releasing its lock so that any instance can restart it", this.definition, failure);
 		JobExecution execution = new JobExecution(startTime, startTime, uptime, this.registry.get().instanceId(),
 				State.FAILED, 1, 0, failure.toString());
 		LeaseControl.of(lease)

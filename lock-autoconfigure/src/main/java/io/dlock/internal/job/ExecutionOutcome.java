@@ -1,19 +1,19 @@
-package io.dlock.internal.aop;
+package io.dlock.internal.job;
 
 import io.dlock.LossReason;
 import io.dlock.NoRetryException;
-import io.dlock.internal.aop.JobExecution.State;
+import io.dlock.internal.job.JobExecution.State;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How the work of a {@link LockedInvocation} ended.
+ * How the work of a {@link JobInvocation} ended.
  *
  * @param failure the exception of the method or its future, or {@code null}
  * @param lossReason why a lock was lost, or {@code null} if none was
  * @param stopRequested whether the invocation was stopped before it completed
  * @param shuttingDown whether a scheduled execution ended during application shutdown
  */
-record InvocationOutcome(@Nullable Throwable failure, @Nullable LossReason lossReason, boolean stopRequested,
+record ExecutionOutcome(@Nullable Throwable failure, @Nullable LossReason lossReason, boolean stopRequested,
 		boolean shuttingDown) {
 
 	/** Bounds the search of a cause chain, which may be circular. */

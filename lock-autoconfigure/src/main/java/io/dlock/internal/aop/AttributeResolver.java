@@ -1,0 +1,168 @@
+package io.dlock.internal.aop;
+
+import java.lang.annotation.Annotation;
+import java.lang.reflect.Method;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+
+import io.dlock.LockOptions;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.context.ApplicationContext;
+import org.springframework.core.env.Environment;
+import org.springframework.expression.ParseException;
+import org.springframework.format.datetime.standard.DurationFormatterUtils;
+import org.springframework.util.Assert;
+
+/**
+ * Resolves the values that lock annotations have in common, such as keys and durations,
+ * including their placeholders and defaults. There is one resolver for each application
+ * context.
+ * <p>
+ * The default ID of a method, and therefore its default key, is
+ * {@code application:bean.method(ParameterTypes)}. That format must never change, or two
+ * versions would not exclude each other during a rolling deployment.
+ */
+public final class AttributeResolver {
+
+	private static final Logger logger = LoggerFactory.getLogger(AttributeResolver.class);
+
+	private final ApplicationContext context;
+
+	/** The IDs of the methods that are candidates for each display name. */
+	private final Map<String, Set<String>> idsByDisplayName = new ConcurrentHashMap<>();
+
+	private final AtomicBoolean missingApplicationNameLogged = new AtomicBoolean();
+
+	AttributeResolver(ApplicationContext context) {
+		this.context = context;
+	}
+
+	/** Returns an ID that is unique among the applications that share a store. */
+	public String defaultId(Method method, TargetBean bean) {
+		String applicationName = applicationName();
+		String localId = bean.localId(method);
+		return applicationName.isBlank() ? localId : applicationName + ":" + localId;
+	}
+
+	private String applicationName() {
+		return this.context.getEnvironment().getProperty("spring.application.name", "");
+	}
+
+	public void warnIfApplicationNameIsMissing(String defaultId) {
+		if (applicationName().isBlank() && this.missingApplicationNameLogged.compareAndSet(false, true)) {
+			logger.warn("spring.application.name is not set, so default names and keys such as '{}' may collide with"
+					+ " those of another application that uses the same store. The applications would then skip each"
+					+ " other's jobs and share locks. Set the property", defaultId);
+		}
+	}
+
+	/**
+	 * Returns the name for logs, metrics and the dashboard: the explicit name, or else a
+	 * constant key that no other method uses, or else the bean and method name. It is
+	 * computed on demand because a method that is parsed later may use the same key.
+	 */
+	public Supplier<String> displayName(String id, KeyTemplate key, Method method, TargetBean bean) {
+		String defaultId = defaultId(method, bean);
+		String fallback = bean.localId(method);
+		boolean explicit = !id.equals(defaultId);
+		String candidate = explicit ? id : key.constantValue();
+		if (candidate == null || candidate.equals(defaultId)) {
+			return () -> fallback;
+		}
+		Set<String> ids = this.idsByDisplayName.computeIfAbsent(candidate, (name) -> ConcurrentHashMap.newKeySet());
+		ids.add(id);
+		return () -> (explicit || ids.size() == 1) ? candidate : fallback;
+	}
+
+	public KeyTemplate parseKey(Class<? extends Annotation> annotationType, String template, String defaultKey,
+			Method method) {
+		String resolved = resolve("key", template);
+		try {
+			return new KeyTemplate(resolved.isBlank() ? defaultKey : resolved, annotationType, method, this.context);
+		}
+		catch (ParseException ex) {
+			throw new IllegalStateException(
+					"Key '%s' contains an invalid SpEL expression: %s".formatted(resolved, ex.getSimpleMessage()), ex);
+		}
+	}
+
+	/**
+	 * Whether the method's work is part of its caller's transaction, if there is one, so
+	 * that the lock has to be held until that transaction completes.
+	 */
+	public static boolean joinsCallerTransaction(Method method, TargetBean bean) {
+		boolean asynchronous = CompletionStage.class.isAssignableFrom(method.getReturnType());
+		return !asynchronous && !TransactionDetector.runsOutsideCallerTransaction(method, bean.type());
+	}
+
+	public LockOptions parseLockOptions(String maxHoldValue, boolean untilCommit) {
+		LockOptions options = LockOptions.defaults().withUntilCommit(untilCommit);
+		Duration maxHold = parseOptionalDuration("maxHold", maxHoldValue);
+		if (maxHold == null) {
+			return options;
+		}
+		Assert.state(!maxHold.isZero(), "maxHold must be positive. To hold the lock without a limit, omit maxHold");
+		return options.withMaxHold(maxHold);
+	}
+
+	@Nullable Duration parseOptionalDuration(String attribute, String value) {
+		return resolve(attribute, value).isBlank() ? null : parseDuration(attribute, value);
+	}
+
+	/** Requires a unit, because "30" could mean either seconds or milliseconds. */
+	public Duration parseDuration(String attribute, String value) {
+		String resolved = resolve(attribute, value).strip();
+		String malformed = "%s must be a duration with a unit, such as 30s or 5m, but was '%s'".formatted(attribute,
+				resolved);
+		Assert.state(resolved.chars().anyMatch(Character::isLetter), malformed);
+		Duration duration;
+		try {
+			duration = DurationFormatterUtils.detectAndParse(resolved);
+		}
+		catch (IllegalArgumentException ex) {
+			throw new IllegalStateException(malformed, ex);
+		}
+		Assert.state(!duration.isNegative(),
+				() -> "%s must not be negative, but was '%s'".formatted(attribute, resolved));
+		return duration;
+	}
+
+	/**
+	 * Resolves placeholders as {@code @Scheduled} does, which includes the sources of a
+	 * custom placeholder configurer. The bean factory's default resolver ignores unknown
+	 * placeholders, so a second pass through the environment rejects them.
+	 */
+	public String resolve(String attribute, String value) {
+		try {
+			String resolved = Objects.requireNonNullElse(beanFactory().resolveEmbeddedValue(value), "");
+			return this.context.getEnvironment().resolveRequiredPlaceholders(resolved);
+		}
+		catch (IllegalArgumentException ex) {
+			throw new IllegalStateException("%s could not be resolved: %s".formatted(attribute, ex.getMessage()), ex);
+		}
+	}
+
+	public ConfigurableListableBeanFactory beanFactory() {
+		return (ConfigurableListableBeanFactory) this.context.getAutowireCapableBeanFactory();
+	}
+
+	/** Returns a supplier of a bean, including its proxy. */
+	public Supplier<Object> beanSupplier(TargetBean bean) {
+		return () -> this.context.getBean(bean.name());
+	}
+
+	Environment environment() {
+		return this.context.getEnvironment();
+	}
+
+}

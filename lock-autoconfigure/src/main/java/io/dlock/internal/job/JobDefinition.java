@@ -1,0 +1,93 @@
+package io.dlock.internal.job;
+
+import java.lang.reflect.Method;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+
+import io.dlock.DistributedLock;
+import io.dlock.LockKind;
+import io.dlock.LockOptions;
+import io.dlock.LockRegistry;
+import io.dlock.annotation.SingletonJob;
+import io.dlock.internal.aop.KeyTemplate;
+import io.dlock.internal.aop.LockAttribute;
+import io.dlock.internal.aop.ReactiveMethods;
+import io.dlock.internal.core.InternalRegistry;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The resolved settings of one bean's {@link SingletonJob} method.
+ *
+ * @param bean supplies the bean, including its proxy
+ * @param method the annotated method
+ * @param id identifies the job in the store, and is the same on every instance
+ * @param displayName supplies the {@linkplain #name() name}
+ * @param policy how the job recovers from failed and missed executions
+ * @param isListener whether skipping a call loses a message or an event
+ * @param keyTemplate the template of the lock key
+ * @param waitTimeout how long a direct call waits for a lock that is held
+ * @param minHold the minimum time for which the job keeps its lock
+ * @param lockOptions the options with which the lock is obtained
+ */
+public record JobDefinition(Supplier<Object> bean, Method method, String id, Supplier<String> displayName,
+		JobPolicy policy, boolean isListener, KeyTemplate keyTemplate, Duration waitTimeout, Duration minHold,
+		LockOptions lockOptions) implements LockAttribute {
+
+	/**
+	 * Returns the name for logs, metrics and the dashboard. Unlike the ID, it may also be
+	 * used by another application that shares the store.
+	 */
+	@Override
+	public String name() {
+		return this.displayName.get();
+	}
+
+	/** Whether the method has parameters, so that a scheduler cannot invoke it. */
+	boolean hasParameters() {
+		return ReactiveMethods.parameterCount(this.method) > 0;
+	}
+
+	/** Returns the empty result of a call that was skipped. */
+	@Nullable Object skippedResult() {
+		if (this.method.getReturnType() == Optional.class) {
+			return Optional.empty();
+		}
+		return returnsFuture() ? CompletableFuture.completedFuture(null) : null;
+	}
+
+	/** Whether all calls use the same lock, regardless of their arguments. */
+	boolean hasConstantKey() {
+		return this.keyTemplate.constantValue() != null;
+	}
+
+	/**
+	 * Returns the job's key, or {@code null} if it cannot be evaluated outside a call.
+	 */
+	@Nullable String key() {
+		try {
+			return this.keyTemplate.evaluate(new Object[this.method.getParameterCount()]);
+		}
+		catch (RuntimeException ex) {
+			// The expression needs arguments, or a bean that it calls has failed.
+			return null;
+		}
+	}
+
+	/** A custom registry supports neither the kind of lock nor a minHold. */
+	@Override
+	public DistributedLock obtainLock(String key, LockRegistry registry) {
+		if (registry instanceof InternalRegistry internal) {
+			return internal.obtain(key, LockKind.JOB, this.lockOptions, this.minHold, null);
+		}
+		return LockAttribute.super.obtainLock(key, registry);
+	}
+
+	/** Returns the subject of log messages, such as {@code Job 'invoices'}. */
+	@Override
+	public String toString() {
+		return "Job '" + name() + "'";
+	}
+
+}

@@ -1,0 +1,148 @@
+package io.dlock.internal.job;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+import io.dlock.DistributedLock;
+import io.dlock.Lease;
+import io.dlock.LeaseGroup;
+import io.dlock.LockRegistry;
+import io.dlock.annotation.SingletonJob;
+import io.dlock.internal.aop.LockAttributeSource;
+import io.dlock.internal.aop.LockInterceptor;
+import io.dlock.internal.aop.LockedInvocation;
+import io.dlock.internal.aop.ReactiveMethods;
+import io.dlock.internal.core.CallContext;
+import io.dlock.internal.core.DefaultLeaseGroup;
+import io.micrometer.observation.ObservationRegistry;
+import org.aopalliance.intercept.MethodInvocation;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+import org.springframework.aop.Pointcut;
+import org.springframework.aop.framework.Advised;
+import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
+
+/**
+ * Runs a call of a {@link SingletonJob} method. A scheduled call runs if it claims an
+ * execution, and a direct call if the lock is free. Any other call is skipped. The
+ * {@link ReactiveJobAdvice} takes the same steps for each subscription to a reactive job.
+ */
+public final class JobInterceptor implements LockInterceptor {
+
+	static final Pointcut JOB_METHODS = new AnnotationMatchingPointcut(null, SingletonJob.class, true);
+
+	private static final Logger logger = LoggerFactory.getLogger(JobInterceptor.class);
+
+	private final LockAttributeSource attributeSource;
+
+	private final Supplier<LockRegistry> registry;
+
+	private final ExecutionClaimer claimer;
+
+	private final Supplier<ObservationRegistry> observationRegistry;
+
+	private final Supplier<ReactiveJobAdvice> reactiveAdvice;
+
+	private final ExecutionLogger executionLogger = new ExecutionLogger();
+
+	/** Creates the interceptor. The suppliers are not used before the first call. */
+	public JobInterceptor(LockAttributeSource attributeSource, Supplier<LockRegistry> registry,
+			ExecutionClaimer claimer, Supplier<ObservationRegistry> observationRegistry,
+			Supplier<ReactiveJobAdvice> reactiveAdvice) {
+		this.reactiveAdvice = reactiveAdvice;
+		this.attributeSource = attributeSource;
+		this.registry = registry;
+		this.claimer = claimer;
+		this.observationRegistry = observationRegistry;
+	}
+
+	/** Whether a proxy has this interceptor, as all proxies with locked methods do. */
+	static boolean isAppliedTo(Advised proxy) {
+		return Stream.of(proxy.getAdvisors()).anyMatch((advisor) -> advisor.getAdvice() instanceof JobInterceptor);
+	}
+
+	@Override
+	public Pointcut pointcut() {
+		return JOB_METHODS;
+	}
+
+	@Override
+	public @Nullable Object invoke(MethodInvocation invocation) throws Throwable {
+		JobDefinition job = (JobDefinition) this.attributeSource.getAttribute(invocation);
+		if (ReactiveMethods.isReactive(job.method())) {
+			return this.reactiveAdvice.get().run(this, job, invocation);
+		}
+		String key = job.keyTemplate().evaluate(invocation.getArguments());
+		Claim claim = claim(job, key, invocation);
+		ClaimedExecution execution = claim.execution();
+		Lease lease = null;
+		if (execution != null) {
+			lease = execution.lease();
+		}
+		else if (!claim.isScheduled()) {
+			lease = tryAcquire(job, key);
+		}
+		if (lease == null) {
+			return job.skippedResult();
+		}
+		LeaseGroup leases = new DefaultLeaseGroup(List.of(lease));
+		return createInvocation(job, CallContext.current(), leases, execution).invoke(invocation);
+	}
+
+	/**
+	 * Claims the execution that is due if the call is a scheduled one. A job that another
+	 * job calls is part of that execution, and only needs its lock.
+	 */
+	public Claim claim(JobDefinition job, String key, MethodInvocation invocation) {
+		return CallContext.isInJob() ? Claim.DIRECT : this.claimer.claim(job, key, invocation);
+	}
+
+	/** Returns the lock for a direct call. */
+	public DistributedLock obtainLock(JobDefinition job, String key) {
+		return job.obtainLock(key, this.registry.get());
+	}
+
+	/**
+	 * Creates the invocation for a lock that has been acquired.
+	 * @param outer the context of the enclosing call, if any
+	 * @param execution the claimed execution, or {@code null} for a direct call
+	 */
+	public LockedInvocation createInvocation(JobDefinition job, @Nullable CallContext outer, LeaseGroup leases,
+			@Nullable ClaimedExecution execution) {
+		return new JobInvocation(job, outer, leases, execution, this.executionLogger, this.observationRegistry.get());
+	}
+
+	/** Returns {@code null} if the lock is held or the thread is interrupted. */
+	private @Nullable Lease tryAcquire(JobDefinition job, String key) {
+		DistributedLock lock = obtainLock(job, key);
+		Duration timeout = job.waitTimeout();
+		try {
+			Optional<Lease> lease = timeout.isZero() ? lock.tryAcquire() : lock.tryAcquire(timeout);
+			if (lease.isEmpty()) {
+				logSkipped(job, key, "is held");
+			}
+			return lease.orElse(null);
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+			logSkipped(job, key, "was not acquired before the thread was interrupted");
+			return null;
+		}
+	}
+
+	/** Skipping is routine for a job, but it loses the message of a listener. */
+	public void logSkipped(JobDefinition job, String key, String reason) {
+		if (job.isListener()) {
+			logger.warn("{} dropped a message or event because lock '{}' {}", job, key, reason);
+		}
+		else {
+			logger.debug("Skipped {}: lock '{}' {}", job, key, reason);
+		}
+	}
+
+}

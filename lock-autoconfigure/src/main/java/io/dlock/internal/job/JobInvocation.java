@@ -1,0 +1,91 @@
+package io.dlock.internal.job;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Objects;
+
+import io.dlock.Lease;
+import io.dlock.LeaseGroup;
+import io.dlock.LossReason;
+import io.dlock.internal.aop.LockedInvocation;
+import io.dlock.internal.core.CallContext;
+import io.dlock.internal.core.CallContext.JobAttempt;
+import io.dlock.internal.core.LeaseControl;
+import io.dlock.internal.job.ExecutionLogger.FinishedExecution;
+import io.dlock.internal.job.JobExecution.State;
+import io.micrometer.observation.ObservationRegistry;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One invocation of a job whose lock has been acquired. When the work has completed, it
+ * passes the outcome to the {@link ClaimedExecution}, if there is one, and logs it.
+ */
+final class JobInvocation extends LockedInvocation {
+
+	private final JobDefinition job;
+
+	/** The claimed execution, or {@code null} for a direct call. */
+	private final @Nullable ClaimedExecution claimed;
+
+	private final ExecutionLogger executionLogger;
+
+	private final long startNanos = System.nanoTime();
+
+	/** When the failed execution will be retried, or {@code null}. */
+	private volatile @Nullable Instant retryTime;
+
+	JobInvocation(JobDefinition job, @Nullable CallContext outer, LeaseGroup leases, @Nullable ClaimedExecution claimed,
+			ExecutionLogger executionLogger, ObservationRegistry observationRegistry) {
+		super(job, new CallContext(outer, leases, startedAttempt(claimed, outer)), "dlock.job.run",
+				observationRegistry);
+		this.job = job;
+		this.claimed = claimed;
+		this.executionLogger = executionLogger;
+	}
+
+	/** Returns {@code null} if the call is part of an enclosing job. */
+	private static @Nullable JobAttempt startedAttempt(@Nullable ClaimedExecution claimed,
+			@Nullable CallContext outer) {
+		if (claimed != null) {
+			JobExecution execution = claimed.execution();
+			// A manual execution is recorded as attempt 0.
+			return new JobAttempt(execution.scheduledTime(), Math.max(1, execution.attempt()));
+		}
+		boolean inJob = outer != null && outer.job() != null;
+		return inJob ? null : new JobAttempt(Instant.now(), 1);
+	}
+
+	@Override
+	protected void onCompletion(@Nullable Throwable failure, @Nullable LossReason lossReason, boolean stopped) {
+		boolean shuttingDown = this.claimed != null && this.claimed.isStopping();
+		ExecutionOutcome outcome = new ExecutionOutcome(failure, lossReason, stopped, shuttingDown);
+		State state = outcome.state();
+		if (this.claimed != null) {
+			this.retryTime = this.claimed.end(state, outcome.detail());
+		}
+		Lease lease = context().leases().leases().get(0);
+		log(outcome, lease);
+		if (this.retryTime != null || state == State.INTERRUPTED || state == State.CANCELLED) {
+			// The work is unfinished, so minHold must not delay the next execution.
+			LeaseControl.of(lease).skipMinHold();
+		}
+	}
+
+	private void log(ExecutionOutcome outcome, Lease lease) {
+		JobExecution execution = (this.claimed != null) ? this.claimed.execution() : null;
+		Instant scheduledTime = Objects.requireNonNull(context().job()).scheduledTime();
+		Duration duration = Duration.ofNanos(System.nanoTime() - this.startNanos);
+		this.executionLogger.log(new FinishedExecution(this.job, execution, scheduledTime, lease.fencingToken(),
+				duration, outcome, this.retryTime, isAsynchronous()));
+	}
+
+	/** Only the failure of the last attempt is propagated. Earlier ones are logged. */
+	@Override
+	protected @Nullable Object recover(Throwable failure) throws Throwable {
+		if (this.retryTime == null) {
+			throw failure;
+		}
+		return this.job.skippedResult();
+	}
+
+}

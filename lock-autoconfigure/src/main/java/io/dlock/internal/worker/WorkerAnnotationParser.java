@@ -1,0 +1,84 @@
+package io.dlock.internal.worker;
+
+import java.lang.annotation.Annotation;
+import java.lang.reflect.Method;
+import java.util.List;
+import java.util.Objects;
+
+import io.dlock.annotation.SingletonJob;
+import io.dlock.annotation.SingletonWorker;
+import io.dlock.annotation.WithLock;
+import io.dlock.internal.aop.AttributeResolver;
+import io.dlock.internal.aop.InvalidLockAnnotationException;
+import io.dlock.internal.aop.KeyTemplate;
+import io.dlock.internal.aop.LockAnnotationParser;
+import io.dlock.internal.aop.LockAttribute;
+import io.dlock.internal.aop.TargetBean;
+import io.dlock.internal.aop.TransactionDetector;
+
+import org.springframework.core.KotlinDetector;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.scheduling.annotation.Async;
+import org.springframework.scheduling.annotation.Scheduled;
+
+/**
+ * Validates a {@link SingletonWorker} method and turns its annotation into a
+ * {@link WorkerDefinition}.
+ */
+public final class WorkerAnnotationParser implements LockAnnotationParser {
+
+	private static final List<Class<? extends Annotation>> INCOMPATIBLE_ANNOTATIONS = List.of(SingletonJob.class,
+			WithLock.class, Scheduled.class, Async.class);
+
+	@Override
+	public boolean isIntercepted() {
+		return false;
+	}
+
+	@Override
+	public Class<SingletonWorker> annotationType() {
+		return SingletonWorker.class;
+	}
+
+	@Override
+	public LockAttribute parse(Method method, TargetBean bean, AttributeResolver resolver) {
+		SingletonWorker annotation = Objects
+			.requireNonNull(AnnotatedElementUtils.findMergedAnnotation(method, SingletonWorker.class));
+		validate(method, bean.type());
+		String id = resolver.defaultId(method, bean);
+		if (annotation.key().isEmpty()) {
+			resolver.warnIfApplicationNameIsMissing(id);
+		}
+		KeyTemplate key = resolver.parseKey(SingletonWorker.class, annotation.key(), id, method);
+		return new WorkerDefinition(resolver.beanSupplier(bean), method, resolver.displayName(id, key, method, bean),
+				key);
+	}
+
+	private static void validate(Method method, Class<?> beanClass) {
+		if (KotlinDetector.isSuspendingFunction(method)) {
+			throw invalid(method, "A worker has a dedicated thread and cannot suspend."
+					+ " Annotate a regular function that calls this one with runBlocking");
+		}
+		if (method.getParameterCount() > 0 || method.getReturnType() != void.class) {
+			throw invalid(method, "A worker must have no parameters and return void."
+					+ " To access its lease, call CurrentLock.lease()");
+		}
+		for (Class<? extends Annotation> annotation : INCOMPATIBLE_ANNOTATIONS) {
+			boolean onMethod = AnnotatedElementUtils.hasAnnotation(method, annotation);
+			if (onMethod || AnnotatedElementUtils.hasAnnotation(beanClass, annotation)) {
+				throw invalid(method,
+						"A worker runs continuously on a dedicated thread under its own lock. Remove @%s from the %s"
+							.formatted(annotation.getSimpleName(), onMethod ? "method" : "class"));
+			}
+		}
+		if (TransactionDetector.isTransactional(method, beanClass)) {
+			throw invalid(method, "A transactional worker would keep one transaction open"
+					+ " for as long as it runs. Move @Transactional to the methods that the worker calls");
+		}
+	}
+
+	static InvalidLockAnnotationException invalid(Method method, String problem) {
+		return new InvalidLockAnnotationException(SingletonWorker.class, method, problem);
+	}
+
+}

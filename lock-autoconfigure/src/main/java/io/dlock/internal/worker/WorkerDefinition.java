@@ -1,0 +1,62 @@
+package io.dlock.internal.worker;
+
+import java.lang.reflect.Method;
+import java.time.Duration;
+import java.util.function.Supplier;
+
+import io.dlock.DistributedLock;
+import io.dlock.LockKind;
+import io.dlock.LockOptions;
+import io.dlock.LockRegistry;
+import io.dlock.annotation.SingletonWorker;
+import io.dlock.internal.aop.KeyTemplate;
+import io.dlock.internal.aop.LockAttribute;
+import io.dlock.internal.core.InternalRegistry;
+
+import org.springframework.aop.support.AopUtils;
+import org.springframework.util.ReflectionUtils;
+
+/**
+ * The resolved settings of one bean's {@link SingletonWorker} method.
+ *
+ * @param bean supplies the bean, including its proxy
+ * @param method the annotated method
+ * @param displayName supplies the {@linkplain #name() name}
+ * @param keyTemplate the template of the lock key
+ */
+record WorkerDefinition(Supplier<Object> bean, Method method, Supplier<String> displayName,
+		KeyTemplate keyTemplate) implements LockAttribute {
+
+	@Override
+	public String name() {
+		return this.displayName.get();
+	}
+
+	@Override
+	public LockOptions lockOptions() {
+		return LockOptions.defaults();
+	}
+
+	/** A custom registry does not support the kind of lock. */
+	@Override
+	public DistributedLock obtainLock(String key, LockRegistry registry) {
+		if (registry instanceof InternalRegistry internal) {
+			return internal.obtain(key, LockKind.LEADERSHIP, lockOptions(), Duration.ZERO, null);
+		}
+		return LockAttribute.super.obtainLock(key, registry);
+	}
+
+	/** Invokes the method without arguments through the bean's proxy. */
+	void invoke() {
+		Object target = this.bean.get();
+		Method invocable = AopUtils.selectInvocableMethod(this.method, target.getClass());
+		ReflectionUtils.makeAccessible(invocable);
+		ReflectionUtils.invokeMethod(invocable, target);
+	}
+
+	@Override
+	public String toString() {
+		return "Worker '" + name() + "'";
+	}
+
+}
