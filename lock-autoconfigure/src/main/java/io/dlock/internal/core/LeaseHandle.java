@@ -27,7 +27,7 @@ final class LeaseHandle implements Lease, LeaseControl {
 
 	private static final Logger logger = LoggerFactory.getLogger(LeaseHandle.class);
 
-	private static final Cleaner cleaner = Cleaner.create();
+	static final Cleaner cleaner = Cleaner.create();
 
 	private final HeldLease lease;
 

@@ -31,6 +31,14 @@ public final class RetainedLeases {
 		return new DefaultLeaseGroup(retained);
 	}
 
+	/**
+	 * Runs an action, which must neither block nor reference the owner, after the owner
+	 * of some leases has been garbage collected.
+	 */
+	public static void whenUnreachable(Object owner, Runnable action) {
+		LeaseHandle.cleaner.register(owner, action);
+	}
+
 	/** Returns whether a lease of the group has been closed. It may also be lost. */
 	public static boolean isClosed(LeaseGroup group) {
 		return group.leases().stream().anyMatch((lease) -> lease instanceof LeaseHandle handle && handle.isClosed());

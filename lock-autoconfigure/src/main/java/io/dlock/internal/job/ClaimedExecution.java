@@ -44,6 +44,14 @@ public record ClaimedExecution(JobStateRepository repository, JobDefinition job,
 		return this.task.isJob() && schedule.period() != null && !schedule.fixedRate();
 	}
 
+	/**
+	 * Runs code on the scheduler's thread so that its calls of other jobs are direct.
+	 * Operators and coroutines have no call context that would show this.
+	 */
+	public void runAsPartOfJob(Runnable code) {
+		ScheduledInvocation.runWith(null, code);
+	}
+
 	/** Whether the application is shutting down, which may cause the job to fail. */
 	boolean isStopping() {
 		return this.repository.registry().isStopping();

@@ -96,10 +96,15 @@ final class ScheduledInvocation implements SchedulingAwareRunnable {
 
 	@Override
 	public void run() {
+		runWith(this, this.target);
+	}
+
+	/** Runs code with the given invocation, or none, bound to the current thread. */
+	static void runWith(@Nullable ScheduledInvocation invocation, Runnable code) {
 		ScheduledInvocation outer = current.get();
-		current.set(this);
+		current.set(invocation);
 		try {
-			this.target.run();
+			code.run();
 		}
 		finally {
 			current.set(outer);

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
@@ -91,9 +92,13 @@ public final class LockedSubscription<T> {
 		return Flux.create((sink) -> new LockedSubscription<>(sink, stream, factory).acquire(locks, timeout));
 	}
 
-	/** Returns a publisher for one subscription, which takes over the given leases. */
-	static <T> Flux<T> holding(LeaseGroup leases, LockedWork.Factory<T> factory) {
-		return Flux.create((sink) -> new LockedSubscription<>(sink, false, factory).start(leases));
+	/**
+	 * Returns a publisher for one subscription, which takes over the given leases.
+	 * @param starter starts the work on the subscribing thread
+	 */
+	static <T> Flux<T> holding(LeaseGroup leases, Executor starter, LockedWork.Factory<T> factory) {
+		return Flux
+			.create((sink) -> starter.execute(() -> new LockedSubscription<>(sink, false, factory).start(leases)));
 	}
 
 	private void acquire(List<DistributedLock> locks, Duration timeout) {
@@ -161,7 +166,8 @@ public final class LockedSubscription<T> {
 	private void subscribeTo(LockedWork<T> work) {
 		try {
 			Flux.from(work.publisher())
-				.contextWrite(SubscriberContext.forWork(this.sink.contextView(), work.context(), this.transaction))
+				.contextWrite(SubscriberContext.forWork(this.sink.contextView(), work.context(), this.transaction,
+						this.ended))
 				.subscribe(new WorkSubscriber());
 		}
 		catch (RuntimeException | Error ex) {

@@ -75,6 +75,7 @@ record ReactiveJobCall(JobInterceptor interceptor, JobDefinition job, MethodInvo
 	 */
 	private Flux<Object> runClaimed(ClaimedExecution execution, ContextView subscriberContext) {
 		Flux<Object> run = LockedSubscription.holding(new DefaultLeaseGroup(List.of(execution.lease())),
+				execution::runAsPartOfJob,
 				(enclosing, leases, context) -> toWork(enclosing, leases, execution, context));
 		if (!execution.hasFixedDelay()) {
 			return run;

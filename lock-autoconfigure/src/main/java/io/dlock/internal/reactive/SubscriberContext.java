@@ -1,5 +1,7 @@
 package io.dlock.internal.reactive;
 
+import java.util.concurrent.CompletableFuture;
+
 import io.dlock.Lease;
 import io.dlock.LeaseGroup;
 import io.dlock.LockedCallable;
@@ -25,12 +27,16 @@ public final class SubscriberContext {
 	/** The key of the transaction in which the innermost locks were acquired. */
 	private static final String CALLER_TRANSACTION = SubscriberContext.class.getName() + ".transaction";
 
+	/** The key of a future that completes when the innermost work has ended. */
+	private static final String WORK_ENDED = SubscriberContext.class.getName() + ".ended";
+
 	private SubscriberContext() {
 	}
 
 	/** Returns the context for work that runs under the locks of a call. */
-	static Context forWork(ContextView subscriber, CallContext call, @Nullable TransactionLeases transaction) {
-		Context context = Context.of(subscriber).put(CallContext.class, call);
+	static Context forWork(ContextView subscriber, CallContext call, @Nullable TransactionLeases transaction,
+			CompletableFuture<?> ended) {
+		Context context = Context.of(subscriber).put(CallContext.class, call).put(WORK_ENDED, ended);
 		return (transaction != null) ? context.put(CALLER_TRANSACTION, transaction) : context;
 	}
 
@@ -53,6 +59,8 @@ public final class SubscriberContext {
 		TransactionLeases transaction = transaction(context);
 		if (transaction != null && transaction != context.<Object>getOrDefault(CALLER_TRANSACTION, null)) {
 			transaction.hold(call.allLeases());
+			CompletableFuture<?> ended = context.get(WORK_ENDED);
+			CompletableFuture<Void> unused = ended.thenRun(transaction::onOwnerEnded);
 		}
 	}
 

@@ -1,10 +1,12 @@
 package io.dlock.internal.reactive;
 
-import java.util.HashMap;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
@@ -23,13 +25,22 @@ import org.springframework.transaction.reactive.TransactionSynchronizationManage
 /**
  * The leases that a reactive transaction holds until it completes. The transaction is
  * rolled back instead of committed if one of them has been lost.
+ * <p>
+ * Spring may never report the completion of a transaction that is cancelled while
+ * {@code REQUIRES_NEW} has suspended it: both roll back concurrently, and if the outer
+ * one finishes first, its synchronizations have not been restored yet. A transaction that
+ * has been suspended therefore needs other ways to release its leases.
  */
 final class TransactionLeases implements TransactionSynchronization {
 
-	/** Guarded by this, as is {@link #completed}. */
-	private final Map<String, Lease> leasesByKey = new HashMap<>();
+	/** Modified under this object's monitor, which also guards the remaining fields. */
+	private final Map<String, Lease> leasesByKey = new ConcurrentHashMap<>();
 
 	private boolean completed;
+
+	private boolean wasSuspended;
+
+	private boolean committing;
 
 	/**
 	 * Returns the leases of the subscriber's transaction, or {@code null} if it has none.
@@ -74,13 +85,47 @@ final class TransactionLeases implements TransactionSynchronization {
 		}
 	}
 
-	private synchronized List<Lease> leases() {
-		return List.copyOf(this.leasesByKey.values());
+	/**
+	 * Reports that the method that began the transaction has ended or was cancelled.
+	 * Unless its commit has begun, the transaction can now only roll back.
+	 */
+	void onOwnerEnded() {
+		synchronized (this) {
+			if (!this.wasSuspended || this.committing) {
+				return;
+			}
+			this.completed = true;
+		}
+		release(this.leasesByKey.values());
+	}
+
+	@Override
+	public Mono<Void> suspend() {
+		return Mono.fromRunnable(this::markSuspended);
+	}
+
+	/** The end of a caller's transaction is otherwise invisible to dlock. */
+	private synchronized void markSuspended() {
+		if (!this.wasSuspended) {
+			this.wasSuspended = true;
+			Collection<Lease> leases = this.leasesByKey.values();
+			RetainedLeases.whenUnreachable(this, () -> release(leases));
+		}
+	}
+
+	private void verifyLeases() {
+		synchronized (this) {
+			this.committing = true;
+			if (this.completed) {
+				throw new CancellationException("The transaction was not committed, because its method was cancelled");
+			}
+		}
+		this.leasesByKey.values().forEach(Lease::assertHeld);
 	}
 
 	@Override
 	public Mono<Void> beforeCommit(boolean readOnly) {
-		return Mono.<Void>fromRunnable(() -> leases().forEach(Lease::assertHeld))
+		return Mono.<Void>fromRunnable(this::verifyLeases)
 			.onErrorMap(LockLostException.class,
 					(loss) -> new StaleLockException("The transaction was not committed, because lock '" + loss.getKey()
 							+ "' was lost. It can be retried", loss));
@@ -88,14 +133,18 @@ final class TransactionLeases implements TransactionSynchronization {
 
 	@Override
 	public Mono<Void> afterCompletion(int status) {
-		return Mono.fromRunnable(this::release);
+		return Mono.fromRunnable(this::complete);
 	}
 
-	private void release() {
+	private void complete() {
 		synchronized (this) {
 			this.completed = true;
 		}
-		CompletableFuture<Void> unused = new DefaultLeaseGroup(leases()).releaseAsync();
+		release(this.leasesByKey.values());
+	}
+
+	private static void release(Collection<Lease> leases) {
+		CompletableFuture<Void> unused = new DefaultLeaseGroup(List.copyOf(leases)).releaseAsync();
 	}
 
 }

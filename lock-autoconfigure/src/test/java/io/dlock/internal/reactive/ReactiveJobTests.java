@@ -93,6 +93,13 @@ class ReactiveJobTests {
 	}
 
 	@Test
+	void blockingJobInsideReactiveJobDoesNotAdoptItsSchedule() {
+		start(OuterJob.class, InnerJob.class);
+		await().until(() -> this.work.attempts.size() == 2);
+		assertThat(this.jobs.describe()).filteredOn((job) -> !job.executions().isEmpty()).hasSize(1);
+	}
+
+	@Test
 	void jobWithFixedDelayDoesNotOccupyScheduler() {
 		start(FixedDelayJob.class);
 		await().until(() -> this.work.attempts.size() == 1);
@@ -263,6 +270,28 @@ class ReactiveJobTests {
 		@Scheduled(fixedRateString = "1h")
 		Mono<Void> tick() {
 			return this.job.run();
+		}
+
+	}
+
+	static class OuterJob extends Job {
+
+		@Autowired
+		InnerJob inner;
+
+		@SingletonJob("outer")
+		@Scheduled(fixedRateString = "1h")
+		Mono<Void> run() {
+			return Mono.fromRunnable(this.inner::run).then(this.work.untilFinished());
+		}
+
+	}
+
+	static class InnerJob extends Job {
+
+		@SingletonJob("inner")
+		void run() {
+			this.work.attempts.add(new Attempt(CurrentJob.scheduledTime(), CurrentJob.attempt()));
 		}
 
 	}

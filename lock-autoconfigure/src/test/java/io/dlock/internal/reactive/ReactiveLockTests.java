@@ -335,6 +335,54 @@ class ReactiveLockTests {
 	}
 
 	@Test
+	void cancelWhileOwnTransactionIsSuspendedReleasesLock() {
+		Flux<String> inner = this.service.inNewTransaction(this.work.mono()).flux();
+		cancelWithSlowInnerRollback(this.service.transactionalFlux("a", () -> inner));
+		await().until(() -> !isHeld("a"));
+	}
+
+	@Test
+	void timeoutWhileOwnTransactionIsSuspendedReleasesLock() {
+		Sinks.One<String> timeout = Sinks.one();
+		Flux<String> inner = this.service.inNewTransaction(this.work.mono()).timeout(timeout.asMono()).flux();
+		start(this.service.transactionalFlux("a", () -> inner).onErrorComplete());
+		this.transactions.nextCompletion.set(new CompletableFuture<>());
+		timeout.tryEmitValue("elapsed").orThrow();
+		await().until(() -> !isHeld("a"));
+	}
+
+	@Test
+	void cancelWhileCallerTransactionIsSuspendedReleasesLockEventually() {
+		cancelWithSlowInnerRollback(this.service
+			.inTransaction(this.service.both("a", "b").then(this.service.inNewTransaction(this.work.mono()))));
+		await().until(() -> {
+			System.gc();
+			return !isHeld("a");
+		});
+	}
+
+	@Test
+	void streamCancelledDuringCommitOfResumedTransactionKeepsLock() {
+		Flux<String> body = this.service.inNewTransaction(Mono.just("audit")).thenMany(this.work.mono());
+		Disposable stream = start(this.service.transactionalFlux("a", () -> body));
+		this.transactions.completion = new CompletableFuture<>();
+		this.work.finish();
+		await().until(() -> this.transactions.outcomes.size() == 2);
+		stream.dispose();
+		assertThat(isHeld("a")).isTrue();
+	}
+
+	/** Spring rolls both transactions back concurrently, and either can finish first. */
+	private void cancelWithSlowInnerRollback(Publisher<?> call) {
+		Disposable subscription = start(call);
+		CompletableFuture<Void> innerRollback = new CompletableFuture<>();
+		this.transactions.nextCompletion.set(innerRollback);
+		subscription.dispose();
+		await().until(() -> this.transactions.outcomes.size() == 2);
+		innerRollback.complete(null);
+	}
+
+	@Test
 	void lostLeaseRollsBackCallerTransaction() {
 		Mono<String> body = this.service.both("a", "b")
 			.publishOn(Schedulers.boundedElastic())
@@ -484,6 +532,11 @@ class ReactiveLockTests {
 		@Transactional(propagation = Propagation.REQUIRES_NEW)
 		Mono<String> inNewTransaction(String key) {
 			return Mono.just("ran");
+		}
+
+		@Transactional(propagation = Propagation.REQUIRES_NEW)
+		<T> Mono<T> inNewTransaction(Mono<T> body) {
+			return body;
 		}
 
 		@Transactional

@@ -3,6 +3,7 @@ package io.dlock.internal.reactive;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicReference;
 
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
@@ -22,6 +23,9 @@ class TestTransactionManager extends AbstractReactiveTransactionManager {
 
 	/** A commit or rollback takes until this future completes. */
 	volatile CompletableFuture<Void> completion = CompletableFuture.completedFuture(null);
+
+	/** Replaces {@link #completion} for the next commit or rollback only. */
+	final AtomicReference<CompletableFuture<Void>> nextCompletion = new AtomicReference<>();
 
 	@Override
 	protected Object doGetTransaction(TransactionSynchronizationManager manager) {
@@ -67,8 +71,9 @@ class TestTransactionManager extends AbstractReactiveTransactionManager {
 
 	private Mono<Void> complete(String outcome) {
 		return Mono.defer(() -> {
+			CompletableFuture<Void> next = this.nextCompletion.getAndSet(null);
 			this.outcomes.add(outcome);
-			return Mono.fromFuture(this.completion, true);
+			return Mono.fromFuture((next != null) ? next : this.completion, true);
 		});
 	}
 
