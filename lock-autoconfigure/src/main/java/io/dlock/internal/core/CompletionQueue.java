@@ -35,6 +35,9 @@ final class CompletionQueue implements Executor {
 
 	private int activeThreads;
 
+	/** Stays raised while threads are blocked, so that not every task awaits a check. */
+	private int threadLimit = THREADS;
+
 	private int startedSinceCheck;
 
 	private boolean checkScheduled;
@@ -61,7 +64,7 @@ final class CompletionQueue implements Executor {
 	}
 
 	private synchronized boolean reserveThreadOrEnqueue(Runnable task) {
-		if (this.activeThreads < THREADS) {
+		if (this.activeThreads < this.threadLimit) {
 			this.activeThreads++;
 			return true;
 		}
@@ -84,6 +87,7 @@ final class CompletionQueue implements Executor {
 		}
 		else {
 			this.activeThreads--;
+			this.threadLimit = Math.min(this.threadLimit, this.activeThreads + THREADS);
 		}
 		return task;
 	}
@@ -106,6 +110,7 @@ final class CompletionQueue implements Executor {
 			slow = !this.waiting.isEmpty() && this.startedSinceCheck < MIN_PROGRESS;
 			if (slow) {
 				this.activeThreads++;
+				this.threadLimit++;
 			}
 		}
 		if (slow) {

@@ -58,6 +58,25 @@ class CompletionQueueTests {
 	}
 
 	@Test
+	void blockedThreadsDelayOnlyFirstTask() {
+		submit(CompletionQueue.THREADS + 1);
+		this.checks.remove().run();
+		this.threads.get(CompletionQueue.THREADS).run();
+		submit(1);
+		assertThat(this.threads).hasSize(CompletionQueue.THREADS + 2);
+	}
+
+	@Test
+	void limitIsRestoredWhenThreadsAreNoLongerBlocked() {
+		submit(CompletionQueue.THREADS + 1);
+		this.checks.remove().run();
+		this.threads.forEach(Runnable::run);
+		this.threads.clear();
+		submit(100);
+		assertThat(this.threads).hasSize(CompletionQueue.THREADS);
+	}
+
+	@Test
 	void noThreadIsAddedWhileQueueMovesQuickly() {
 		submit(CompletionQueue.THREADS + 100);
 		this.queue.execute(this.checks.remove());
