@@ -97,8 +97,10 @@ public final class LockedSubscription<T> {
 	 * @param starter starts the work on the subscribing thread
 	 */
 	static <T> Flux<T> holding(LeaseGroup leases, Executor starter, LockedWork.Factory<T> factory) {
-		return Flux
-			.create((sink) -> starter.execute(() -> new LockedSubscription<>(sink, false, factory).start(leases)));
+		return Flux.create((sink) -> {
+			LockedSubscription<T> subscription = new LockedSubscription<>(sink, false, factory);
+			starter.execute(() -> subscription.start(leases, subscription.retainEnclosing()));
+		});
 	}
 
 	private void acquire(List<DistributedLock> locks, Duration timeout) {
@@ -107,16 +109,21 @@ public final class LockedSubscription<T> {
 		acquisition.whenComplete((leases, failure) -> {
 			if (failure != null) {
 				terminate(failure);
+				return;
 			}
-			else if (this.cancelled.isDone()) {
+			// An enclosing stream cancels this subscription and then releases its locks,
+			// so
+			// they must be retained before the check.
+			LeaseGroup enclosing = retainEnclosing();
+			if (this.cancelled.isDone()) {
+				enclosing.releaseAsync();
 				leases.releaseAsync();
+				return;
 			}
-			else {
-				if (this.transaction != null && RetainedLeases.isHeldUntilCommit(locks.get(0))) {
-					this.transaction.hold(leases.leases());
-				}
-				start(leases);
+			if (this.transaction != null && RetainedLeases.isHeldUntilCommit(locks.get(0))) {
+				this.transaction.hold(leases.leases());
 			}
+			start(leases, enclosing);
 		});
 	}
 
@@ -134,9 +141,12 @@ public final class LockedSubscription<T> {
 		return leases;
 	}
 
-	private void start(LeaseGroup leases) {
-		// The caller's locks must stay held even if this work outlives the caller's.
-		LeaseGroup enclosing = RetainedLeases.retain((this.caller != null) ? this.caller.allLeases() : List.of());
+	/** The caller's locks must stay held even if this work outlives the caller's. */
+	private LeaseGroup retainEnclosing() {
+		return RetainedLeases.retain((this.caller != null) ? this.caller.allLeases() : List.of());
+	}
+
+	private void start(LeaseGroup leases, LeaseGroup enclosing) {
 		LockedWork<T> work;
 		try {
 			work = this.factory.create(new CallContext(null, enclosing, callerJob()), leases, this.sink.contextView());
