@@ -22,9 +22,9 @@ import java.util.Optional;
 import java.util.TimeZone;
 import java.util.stream.Stream;
 
-import io.dlock.internal.store.LockSnapshot;
-import io.dlock.internal.store.LockState;
 import io.dlock.internal.store.LockStore.LockStatus;
+import io.dlock.internal.store.SerializedLock;
+import io.dlock.internal.store.StoredLock;
 import org.awaitility.Awaitility;
 import org.h2.tools.Server;
 import org.jspecify.annotations.Nullable;
@@ -331,11 +331,11 @@ public final class DatabaseServer implements AutoCloseable {
 			ResultSet row = statement.executeQuery();
 			row.next();
 			Timestamp expiresAt = row.getTimestamp("expires_at", Calendar.getInstance(TimeZone.getTimeZone("UTC")));
-			LockSnapshot state = new LockSnapshot(row.getString("holder"), row.getLong("token"),
+			SerializedLock state = new SerializedLock(row.getString("holder"), row.getLong("token"),
 					(expiresAt != null) ? expiresAt.toInstant() : null, row.getBoolean("revoked"),
 					Objects.toString(row.getString("wait_queue"), ""), Objects.toString(row.getString("job_state"), ""),
 					null);
-			return new LockState(key, state).describe(Instant.now());
+			return new StoredLock(key, state).describe(Instant.now());
 		}
 		catch (SQLException ex) {
 			throw new IllegalStateException(ex);

@@ -45,7 +45,7 @@
  * together.
  * <p>
  * {@link LockStateMachine} makes the decisions in steps 2 to 7, so read it first. The
- * store's side of each step is in {@link io.dlock.internal.store.LockState}, and for
+ * store's side of each step is in {@link io.dlock.internal.store.StoredLock}, and for
  * Redis in {@code acquire.lua}, {@code renew.lua} and {@code release.lua}.
  * {@link DefaultLockRegistry} is the entry point, {@link RegistrySession} creates what
  * all keys share between start and stop, and {@link GracefulShutdown} ends a session.

@@ -63,7 +63,7 @@
  * {@link io.dlock.internal.job.JobHistory} as part of a
  * {@link io.dlock.internal.job.StoredJobState}. The store performs the compare-and-set:
  * see {@code grant_to_requester} in {@code acquire.lua} for Redis, and
- * {@link io.dlock.internal.store.LockState#acquire} for the other stores.
+ * {@link io.dlock.internal.store.StoredLock#acquire} for the other stores.
  */
 @NullMarked
 package io.dlock.internal.job;

@@ -3,7 +3,7 @@
  * store locks.
  * <p>
  * {@link io.dlock.internal.store.LockStore} defines the commands and their guarantees.
- * {@link io.dlock.internal.store.LockState} is the reference implementation of their
+ * {@link io.dlock.internal.store.StoredLock} is the reference implementation of their
  * rules, which the JDBC and in-memory stores use directly and the Redis scripts mirror.
  */
 @NullMarked

@@ -14,13 +14,13 @@ import io.dlock.LockLostException;
 import io.dlock.internal.job.JobExecution.State;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.GrantId;
-import io.dlock.internal.store.LockSnapshot;
-import io.dlock.internal.store.LockState;
 import io.dlock.internal.store.LockStore.AcquireRequest;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.Metadata;
 import io.dlock.internal.store.LockStore.ReleaseRequest;
+import io.dlock.internal.store.SerializedLock;
 import io.dlock.internal.store.StoreClient;
+import io.dlock.internal.store.StoredLock;
 import io.dlock.internal.store.jdbc.JdbcFence;
 import io.dlock.internal.store.jdbc.JdbcLockStore;
 import io.dlock.internal.store.jdbc.JdbcStoreFixture;
@@ -89,8 +89,8 @@ class AdjacentVersionTests {
 	private static final GrantId HOLDER = new GrantId("report", "app:web-2", 7);
 
 	/** Returns a row of the lock table. */
-	private static LockSnapshot row(String history, String added) {
-		return new LockSnapshot("app:web-2:7", TOKEN, Instant.parse("2026-12-22T02:00:10.012Z"), false,
+	private static SerializedLock row(String history, String added) {
+		return new SerializedLock("app:web-2:7", TOKEN, Instant.parse("2026-12-22T02:00:10.012Z"), false,
 				"app:web-1:3 since 2026-12-22T02:00:00.500000Z until 2026-12-22T02:00:30.500000Z" + added,
 				"report paused\n " + PAUSE + "\nreport runs\n " + TOKEN + " " + history.replace("\n", "\n ")
 						+ "\nreport since cron 0 0 2 * * * UTC\n 1797700000000 ",
@@ -104,22 +104,22 @@ class AdjacentVersionTests {
 				app:web-2:7 holds until 2026-12-22T02:00:10.000000Z
 				app:web-2:8 granted until 2026-12-22T02:00:09.000000Z
 				app:web-1:3 since 2026-12-22T02:00:00.500000Z until 2026-12-22T02:00:30.500000Z limit 2""";
-		LockSnapshot row = new LockSnapshot("shared:" + TOKEN, TOKEN, now.plusSeconds(9), false, lines, "", null);
-		LockState lock = new LockState("report", row);
+		SerializedLock row = new SerializedLock("shared:" + TOKEN, TOKEN, now.plusSeconds(9), false, lines, "", null);
+		StoredLock lock = new StoredLock("report", row);
 		assertThat(lock.describe(now).members()).containsExactly(HOLDER, new GrantId("report", "app:web-2", 8));
 		assertThat(lock.snapshot()).isEqualTo(row);
 	}
 
 	@Test
 	void rowFormatIsUnchanged() {
-		LockState lock = new LockState("report", row(HISTORY, ""));
+		StoredLock lock = new StoredLock("report", row(HISTORY, ""));
 		assertThat(lock.snapshot()).isEqualTo(row(HISTORY, ""));
 		assertRead(lock.describe(NIGHT.plusSeconds(1)), 3);
 	}
 
 	@Test
 	void rowAdditionsOfLaterVersionAreIgnored() {
-		LockState lock = new LockState("report", row(LATER_HISTORY, " urgent"));
+		StoredLock lock = new StoredLock("report", row(LATER_HISTORY, " urgent"));
 		assertRead(lock.describe(NIGHT.plusSeconds(1)), 4);
 		lock.release(new ReleaseRequest(HOLDER, Duration.ZERO, null), NIGHT.plusSeconds(2));
 		assertThat(lock.describe(NIGHT.plusSeconds(2)).holder()).matches((next) -> next.instanceId().endsWith("web-1"));
@@ -210,7 +210,7 @@ class AdjacentVersionTests {
 	/** The metadata has been edited manually. */
 	@Test
 	void metadataWithoutTokenIsIgnoredAndReplaced() {
-		LockState lock = new LockState("report", new LockSnapshot(null, 0, null, false, "", "report runs\n {}", null));
+		StoredLock lock = new StoredLock("report", new SerializedLock(null, 0, null, false, "", "report runs\n {}", null));
 		assertThat(JobHistory.parse(lock.describe(NIGHT).metadata().get("report runs"))).isEqualTo(JobHistory.EMPTY);
 		Metadata metadata = new Metadata("report runs", 0, HISTORY, Duration.ofDays(1));
 		assertThat(lock.acquire(new AcquireRequest(HOLDER, Duration.ofSeconds(10), 0, null, metadata), NIGHT))

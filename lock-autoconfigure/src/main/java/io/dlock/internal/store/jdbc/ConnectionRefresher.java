@@ -102,7 +102,7 @@ final class ConnectionRefresher {
 
 	private void run() {
 		while (!this.closed) {
-			Connector.park(POLL_INTERVAL.toNanos());
+			JdbcConnector.park(POLL_INTERVAL.toNanos());
 			try {
 				if (!this.closed && isDue()) {
 					refresh();

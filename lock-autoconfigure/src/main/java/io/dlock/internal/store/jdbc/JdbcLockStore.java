@@ -10,16 +10,16 @@ import java.util.function.Function;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.GrantId;
-import io.dlock.internal.store.LockState;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreListener;
+import io.dlock.internal.store.StoredLock;
 import io.dlock.internal.store.jdbc.RowOperation.Kind;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A {@link LockStore} that uses a database table. Each command is a transition of
- * {@link LockState} that is applied to the row of the lock. This class is thread-safe.
+ * {@link StoredLock} that is applied to the row of the lock. This class is thread-safe.
  */
 public final class JdbcLockStore implements LockStore {
 
@@ -92,7 +92,7 @@ public final class JdbcLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<LockStatus> describe(String key) {
-		return execute(Kind.OTHER, new GrantId(key, "", 0), LockState::describe);
+		return execute(Kind.OTHER, new GrantId(key, "", 0), StoredLock::describe);
 	}
 
 	@Override
@@ -101,7 +101,7 @@ public final class JdbcLockStore implements LockStore {
 			.thenApply((found) -> new LockListing(found.stream().limit(limit).toList(), found.size() <= limit));
 	}
 
-	private <T> CompletableFuture<T> execute(Kind kind, GrantId id, BiFunction<LockState, Instant, T> transition) {
+	private <T> CompletableFuture<T> execute(Kind kind, GrantId id, BiFunction<StoredLock, Instant, T> transition) {
 		return send((current) -> current.execute(kind, id, transition));
 	}
 
@@ -115,12 +115,12 @@ public final class JdbcLockStore implements LockStore {
 	}
 
 	/**
-	 * Returns twice the maximum backoff, because {@link Connector} adds it to the login
+	 * Returns twice the maximum backoff, because {@link JdbcConnector} adds it to the login
 	 * timeout and also waits for it after a failed login.
 	 */
 	@Override
 	public Duration maxReconnectBackoff() {
-		return Connector.MAX_BACKOFF.multipliedBy(2);
+		return JdbcConnector.MAX_BACKOFF.multipliedBy(2);
 	}
 
 	@Override

@@ -6,11 +6,11 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-import io.dlock.internal.store.LockSnapshot;
+import io.dlock.internal.store.SerializedLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The columns of the lock table that store a {@link LockSnapshot}.
+ * The columns of the lock table that store a {@link SerializedLock}.
  */
 enum LockColumn {
 
@@ -31,7 +31,7 @@ enum LockColumn {
 	}
 
 	/** Returns the value of this column, or {@code null} for SQL {@code NULL}. */
-	@Nullable Object valueIn(LockSnapshot state) {
+	@Nullable Object valueIn(SerializedLock state) {
 		return switch (this) {
 			case HOLDER -> state.holder();
 			case TOKEN -> (state.token() != 0) ? state.token() : null;

@@ -16,14 +16,14 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 
 import io.dlock.internal.store.CorruptLockDataException;
-import io.dlock.internal.store.LockSnapshot;
-import io.dlock.internal.store.LockState;
 import io.dlock.internal.store.LockStore.LockStatus;
-import io.dlock.internal.store.jdbc.Row.Change;
+import io.dlock.internal.store.SerializedLock;
+import io.dlock.internal.store.StoredLock;
+import io.dlock.internal.store.jdbc.LockRow.Change;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes the SQL for the lock table, which has a {@link Row} for each key. An instance
+ * Executes the SQL for the lock table, which has a {@link LockRow} for each key. An instance
  * owns one connection and is used by one thread at a time.
  * <p>
  * The connection is in auto-commit mode, so no row stays locked between two statements,
@@ -108,15 +108,15 @@ final class LockTable implements AutoCloseable {
 	}
 
 	/** Returns the rows by key, with version 0 for those that do not exist. */
-	Map<String, Row> read(Collection<String> keys) throws SQLException {
+	Map<String, LockRow> read(Collection<String> keys) throws SQLException {
 		if (keys.isEmpty()) {
 			return Map.of();
 		}
 		Map<String, String> ids = keys.stream().collect(Collectors.toMap(JdbcFence::rowId, (key) -> key));
-		Map<String, Row> found = find("id IN " + placeholders(ids.size()), ids.keySet());
-		Map<String, Row> rows = new HashMap<>();
+		Map<String, LockRow> found = find("id IN " + placeholders(ids.size()), ids.keySet());
+		Map<String, LockRow> rows = new HashMap<>();
 		ids.forEach(
-				(id, key) -> rows.put(key, found.getOrDefault(id, new Row(id, key, this.now, 0, LockSnapshot.EMPTY))));
+				(id, key) -> rows.put(key, found.getOrDefault(id, new LockRow(id, key, this.now, 0, SerializedLock.EMPTY))));
 		return rows;
 	}
 
@@ -124,9 +124,9 @@ final class LockTable implements AutoCloseable {
 	List<LockStatus> readHeld(int limit) throws SQLException {
 		readClock();
 		List<LockStatus> held = new ArrayList<>();
-		for (Row row : find("expires_at > ? LIMIT " + limit, List.of(this.now)).values()) {
+		for (LockRow row : find("expires_at > ? LIMIT " + limit, List.of(this.now)).values()) {
 			try {
-				held.add(new LockState(row.name(), row.state()).describe(row.now()));
+				held.add(new StoredLock(row.name(), row.state()).describe(row.now()));
 			}
 			catch (RuntimeException ex) {
 				// The corruption is reported when the lock is next used.
@@ -140,25 +140,25 @@ final class LockTable implements AutoCloseable {
 	}
 
 	/** Returns the matching rows by ID, and records the database's time. */
-	private Map<String, Row> find(String condition, Collection<?> values) throws SQLException {
+	private Map<String, LockRow> find(String condition, Collection<?> values) throws SQLException {
 		try (Statement statement = execute("", this.select + condition, values);
 				ResultSet rows = statement.getResultSet()) {
-			Map<String, Row> found = new HashMap<>();
+			Map<String, LockRow> found = new HashMap<>();
 			while (rows.next()) {
 				this.now = Instant.EPOCH.plus(rows.getBigDecimal("micros").longValue(), ChronoUnit.MICROS);
 				String id = rows.getString("id");
 				if (id != null) {
 					found.put(id,
-							new Row(id, rows.getString("name"), this.now, rows.getLong("version"), readState(rows)));
+							new LockRow(id, rows.getString("name"), this.now, rows.getLong("version"), readState(rows)));
 				}
 			}
 			return found;
 		}
 	}
 
-	private LockSnapshot readState(ResultSet row) throws SQLException {
+	private SerializedLock readState(ResultSet row) throws SQLException {
 		String holder = row.getString("holder");
-		return new LockSnapshot((holder == null || holder.isEmpty()) ? null : holder, row.getLong("token"),
+		return new SerializedLock((holder == null || holder.isEmpty()) ? null : holder, row.getLong("token"),
 				this.dialect.readTimestamp(row, "expires_at"), row.getBoolean("revoked"),
 				Objects.requireNonNullElse(row.getString("wait_queue"), ""),
 				Objects.requireNonNullElse(row.getString("job_state"), ""),
@@ -189,7 +189,7 @@ final class LockTable implements AutoCloseable {
 		}
 		List<Object> values = new ArrayList<>();
 		for (Change change : changes) {
-			Row row = change.after();
+			LockRow row = change.after();
 			LockColumn.ALL.forEach((column) -> values.add(column.valueIn(row.state())));
 			values.addAll(List.of(row.version(), row.id(), sanitize(row.name())));
 		}
@@ -200,7 +200,7 @@ final class LockTable implements AutoCloseable {
 		StringBuilder assignments = new StringBuilder("version = ?");
 		List<Object> values = new ArrayList<>(List.of(changes.get(0).after().version()));
 		for (LockColumn column : LockColumn.ALL) {
-			List<Row> changed = changes.stream()
+			List<LockRow> changed = changes.stream()
 				.filter((change) -> !Objects.equals(column.valueIn(change.after().state()),
 						column.valueIn(change.before().state())))
 				.map(Change::after)
@@ -208,7 +208,7 @@ final class LockTable implements AutoCloseable {
 			assignments.append(assignment(column, changed, changed.size() == changes.size(), values));
 		}
 		if (changes.size() == 1) { // The common case has a faster statement.
-			Row row = changes.get(0).before();
+			LockRow row = changes.get(0).before();
 			String sql = this.dialect.updateOne(this.name).formatted(assignments, "id = ? AND version = ?");
 			return update(setting, sql, this.dialect.updateParameters(values, List.of(row.id(), row.version())));
 		}
@@ -229,7 +229,7 @@ final class LockTable implements AutoCloseable {
 	 * {@code expires_at = ?}. Otherwise it is selected by ID:
 	 * {@code holder = CASE id WHEN ? THEN ? WHEN ? THEN ? ELSE holder END}.
 	 */
-	private static String assignment(LockColumn column, List<Row> changed, boolean allRows, List<Object> values) {
+	private static String assignment(LockColumn column, List<LockRow> changed, boolean allRows, List<Object> values) {
 		if (changed.isEmpty()) {
 			return "";
 		}
@@ -238,7 +238,7 @@ final class LockTable implements AutoCloseable {
 			values.add(first);
 			return ", " + column.columnName() + " = ?";
 		}
-		for (Row row : changed) {
+		for (LockRow row : changed) {
 			values.add(row.id());
 			values.add(column.valueIn(row.state()));
 		}
@@ -390,7 +390,7 @@ final class LockTable implements AutoCloseable {
 		}
 	}
 
-	CorruptLockDataException corruptRow(Row row, RuntimeException cause) {
+	CorruptLockDataException corruptRow(LockRow row, RuntimeException cause) {
 		return new CorruptLockDataException(
 				"The lock's row is corrupt (%s). To remove it, run: DELETE FROM %s WHERE id = '%s'"
 					.formatted(cause.getMessage(), this.name, row.id()));

@@ -3,7 +3,7 @@
  * <p>
  * The lock table has one row per key and uses optimistic locking. Each command reads the
  * row together with the database's clock, applies a transition of
- * {@link io.dlock.internal.store.LockState} in memory, and writes the row back if its
+ * {@link io.dlock.internal.store.StoredLock} in memory, and writes the row back if its
  * version is unchanged. Every statement commits immediately, so a paused process never
  * holds a row lock. Waiters poll, because the database sends no notifications.
  * <p>
@@ -15,7 +15,7 @@
  * <li>{@code StatementBatcher} and {@code RowOperation} batch the commands and retry
  * conflicts.
  * <li>{@code LockTable} and {@code Dialect} contain the SQL.
- * <li>{@code Connector} and {@code ConnectionRefresher} open and replace the connection.
+ * <li>{@code JdbcConnector} and {@code ConnectionRefresher} open and replace the connection.
  * <li>{@link io.dlock.internal.store.jdbc.JdbcFence} runs in the application's
  * transactions, and is also used with the Redis store.
  * </ol>

@@ -14,10 +14,10 @@ import java.util.function.Supplier;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.GrantId;
-import io.dlock.internal.store.LockState;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreListener;
+import io.dlock.internal.store.StoredLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -95,7 +95,7 @@ public class InMemoryLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<LockStatus> describe(String key) {
-		return apply(key, LockState::describe);
+		return apply(key, StoredLock::describe);
 	}
 
 	@Override
@@ -111,7 +111,7 @@ public class InMemoryLockStore implements LockStore {
 		return "the memory of this process";
 	}
 
-	private <T> CompletionStage<T> apply(String key, BiFunction<LockState, Instant, T> command) {
+	private <T> CompletionStage<T> apply(String key, BiFunction<StoredLock, Instant, T> command) {
 		return execute(() -> this.shared.apply(key, command));
 	}
 
@@ -133,7 +133,7 @@ public class InMemoryLockStore implements LockStore {
 		final Map<String, StoreListener> listeners = new ConcurrentHashMap<>();
 
 		/** Guarded by {@code this}. */
-		private final Map<String, LockState> locks = new HashMap<>();
+		private final Map<String, StoredLock> locks = new HashMap<>();
 
 		private final LongSupplier nanoClock;
 
@@ -158,12 +158,12 @@ public class InMemoryLockStore implements LockStore {
 		}
 
 		/** Applies a command atomically, and then notifies outside the monitor. */
-		<T> T apply(String key, BiFunction<LockState, Instant, T> command) {
+		<T> T apply(String key, BiFunction<StoredLock, Instant, T> command) {
 			T result;
 			List<GrantId> notifications;
 			synchronized (this) {
 				Instant now = now();
-				LockState lock = this.locks.computeIfAbsent(key, (absent) -> new LockState());
+				StoredLock lock = this.locks.computeIfAbsent(key, (absent) -> new StoredLock());
 				result = command.apply(lock, now);
 				notifications = lock.drainNotifications();
 				this.locks.values().removeIf((candidate) -> candidate.isObsolete(now));

@@ -14,10 +14,10 @@ import java.util.regex.Pattern;
 import javax.sql.DataSource;
 
 import com.zaxxer.hikari.HikariDataSource;
-import io.dlock.internal.store.LockState;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.StoreClient;
 import io.dlock.internal.store.StoreFixture;
+import io.dlock.internal.store.StoredLock;
 
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
@@ -92,7 +92,7 @@ public final class JdbcStoreFixture implements StoreFixture, AutoCloseable {
 
 	private static String earlier(String text, Duration time) {
 		return TIMES.matcher(text)
-			.replaceAll((found) -> LockState.TIME_FORMAT.format(Instant.parse(found.group()).minus(time)));
+			.replaceAll((found) -> StoredLock.TIME_FORMAT.format(Instant.parse(found.group()).minus(time)));
 	}
 
 	@Override

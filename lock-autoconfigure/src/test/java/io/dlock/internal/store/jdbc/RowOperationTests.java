@@ -8,8 +8,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 
 import io.dlock.internal.store.GrantId;
-import io.dlock.internal.store.LockSnapshot;
 import io.dlock.internal.store.LockStore.ReleaseRequest;
+import io.dlock.internal.store.SerializedLock;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -67,9 +67,9 @@ class RowOperationTests {
 			return true;
 		}, new CompletableFuture<>()));
 		String expiry = "2026-01-01T00:00:10.000000Z";
-		LockSnapshot group = new LockSnapshot("shared:7", 7, Instant.parse(expiry), false,
+		SerializedLock group = new SerializedLock("shared:7", 7, Instant.parse(expiry), false,
 				member + " granted until " + expiry, "", null);
-		operation.apply(new Row("id", "orders", Instant.parse(expiry).plusSeconds(1), 1, group), 2);
+		operation.apply(new LockRow("id", "orders", Instant.parse(expiry).plusSeconds(1), 1, group), 2);
 		List<GrantId> reported = new ArrayList<>();
 		operation.succeed(reported::add);
 		assertThat(reported).isEmpty();
@@ -79,7 +79,7 @@ class RowOperationTests {
 	 * Returns whether any of a waiter's random delays exceeds the initial limit, which is
 	 * twice the duration of the attempt.
 	 */
-	private static boolean backoffGrows(IntFunction<Row> rowOfAttempt) {
+	private static boolean backoffGrows(IntFunction<LockRow> rowOfAttempt) {
 		RowOperation operation = acquisition("app:two");
 		for (int attempt = 1; attempt <= 50; attempt++) {
 			long start = System.nanoTime() - Duration.ofMillis(1).toNanos();
@@ -102,9 +102,9 @@ class RowOperationTests {
 	}
 
 	/** Returns the row of a lock that "app:one" holds. */
-	private static Row row(long version, String waitQueue) {
-		return new Row("id", "orders", Instant.EPOCH, version,
-				new LockSnapshot("app:one:1", 0, null, false, waitQueue, "", null));
+	private static LockRow row(long version, String waitQueue) {
+		return new LockRow("id", "orders", Instant.EPOCH, version,
+				new SerializedLock("app:one:1", 0, null, false, waitQueue, "", null));
 	}
 
 }

@@ -12,7 +12,7 @@ import javax.sql.DataSource;
 
 import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
-import io.dlock.internal.store.LockSnapshot;
+import io.dlock.internal.store.SerializedLock;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.SchemaScripts;
@@ -203,13 +203,13 @@ class SchemaInitializationTests {
 				"2040-10-28T01:30:00.000001Z" })
 		void timestampsAreIndependentOfTimeZones(Instant time) throws SQLException {
 			SchemaScripts.run(this.dataSource);
-			LockSnapshot state = new LockSnapshot("app:one:1", Long.MAX_VALUE, time, false, "", "", time);
+			SerializedLock state = new SerializedLock("app:one:1", Long.MAX_VALUE, time, false, "", "", time);
 			TimeZone original = TimeZone.getDefault();
 			TimeZone.setDefault(TimeZone.getTimeZone("Europe/Berlin"));
 			try (Connection connection = this.dataSource.getConnection();
 					LockTable table = new LockTable(connection, "dlock_locks", "app:one")) {
 				table.execute("", setTimeZone(), List.of()).close();
-				Row missing = table.read(List.of("stock")).get("stock");
+				LockRow missing = table.read(List.of("stock")).get("stock");
 				assertThat(Duration.between(missing.now(), Instant.now()).abs()).isLessThan(Duration.ofMinutes(5));
 				table.write(List.of(missing.change(1, state)));
 				assertThat(table.read(List.of("stock")).get("stock").state()).isEqualTo(state);

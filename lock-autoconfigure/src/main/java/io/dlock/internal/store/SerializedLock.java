@@ -5,7 +5,7 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The persistent state of one lock, as {@link LockState} reads and produces it. Times
+ * A {@link StoredLock} in the form in which a database keeps it, one value per column. Times
  * have a precision of one microsecond.
  *
  * @param holder the {@link GrantId} of the holder, or {@code null} after a release
@@ -16,11 +16,11 @@ import org.jspecify.annotations.Nullable;
  * @param jobState the serialized state of jobs and workers, or an empty string
  * @param retainUntil the time after which the store may forget the lock
  */
-public record LockSnapshot(@Nullable String holder, long token, @Nullable Instant expiresAt, boolean revoked,
+public record SerializedLock(@Nullable String holder, long token, @Nullable Instant expiresAt, boolean revoked,
 		String waitQueue, String jobState, @Nullable Instant retainUntil) {
 
 	/** The state of a lock that has never been used. */
-	public static final LockSnapshot EMPTY = new LockSnapshot(null, 0, null, false, "", "", null);
+	public static final SerializedLock EMPTY = new SerializedLock(null, 0, null, false, "", "", null);
 
 	/** Returns whether a grant is the holder or a member, even if it has expired. */
 	public boolean isHeldBy(GrantId id) {

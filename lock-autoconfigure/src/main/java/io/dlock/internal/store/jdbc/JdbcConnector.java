@@ -15,7 +15,7 @@ import io.dlock.internal.store.StoreTimer;
  * backoff between attempts. Only {@link #connectReplacement()} may be called by a thread
  * other than that of the session.
  */
-final class Connector {
+final class JdbcConnector {
 
 	static final Duration MAX_BACKOFF = Duration.ofSeconds(30);
 
@@ -36,7 +36,7 @@ final class Connector {
 	 * Creates a connector.
 	 * @param closed ends every wait once it is true and the waiting thread is unparked
 	 */
-	Connector(JdbcStoreSettings settings, String instanceId, BooleanSupplier closed) {
+	JdbcConnector(JdbcStoreSettings settings, String instanceId, BooleanSupplier closed) {
 		this.settings = settings;
 		this.instanceId = instanceId;
 		this.closed = closed;

@@ -3,7 +3,7 @@ package io.dlock.internal.store.jdbc;
 import java.time.Instant;
 
 import io.dlock.internal.store.GrantId;
-import io.dlock.internal.store.LockSnapshot;
+import io.dlock.internal.store.SerializedLock;
 
 /**
  * The row of one lock in the {@link LockTable}.
@@ -14,7 +14,7 @@ import io.dlock.internal.store.LockSnapshot;
  * @param version the version for optimistic locking, or 0 if the row does not exist
  * @param state the content of the remaining columns
  */
-record Row(String id, String name, Instant now, long version, LockSnapshot state) {
+record LockRow(String id, String name, Instant now, long version, SerializedLock state) {
 
 	boolean exists() {
 		return this.version != 0;
@@ -30,8 +30,8 @@ record Row(String id, String name, Instant now, long version, LockSnapshot state
 	}
 
 	/** Returns the change that gives this row another version and state. */
-	Change change(long newVersion, LockSnapshot newState) {
-		return new Change(this, new Row(this.id, this.name, this.now, newVersion, newState));
+	Change change(long newVersion, SerializedLock newState) {
+		return new Change(this, new LockRow(this.id, this.name, this.now, newVersion, newState));
 	}
 
 	/**
@@ -40,14 +40,14 @@ record Row(String id, String name, Instant now, long version, LockSnapshot state
 	 * @param before the row as it was read
 	 * @param after the row to write, which has the same version if no write is needed
 	 */
-	record Change(Row before, Row after) {
+	record Change(LockRow before, LockRow after) {
 
 		boolean requiresWrite() {
 			return this.after.version != this.before.version;
 		}
 
 		/** Returns whether a row that was read later reflects this change. */
-		boolean isVisibleIn(Row row) {
+		boolean isVisibleIn(LockRow row) {
 			return row.version == this.after.version && row.state.equals(this.after.state);
 		}
 

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * passes its own time, and then delivers the {@linkplain #drainNotifications()
  * notifications}.
  */
-public final class LockState {
+public final class StoredLock {
 
 	/** Has a fixed length, so that formatted times sort chronologically. */
 	public static final DateTimeFormatter TIME_FORMAT = DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSSSSX")
@@ -62,11 +62,11 @@ public final class LockState {
 	private final List<GrantId> notifications = new ArrayList<>();
 
 	/** Creates the state of a lock that has never been used. */
-	public LockState() {
+	public StoredLock() {
 	}
 
 	/** Restores the state of a lock from a {@link #snapshot()}. */
-	public LockState(String key, LockSnapshot snapshot) {
+	public StoredLock(String key, SerializedLock snapshot) {
 		this.holder = (snapshot.holder() != null) ? GrantId.parse(key, snapshot.holder()) : null;
 		this.revoked = snapshot.revoked();
 		this.expiresAt = Objects.requireNonNullElse(snapshot.expiresAt(), Instant.EPOCH);
@@ -87,14 +87,14 @@ public final class LockState {
 	}
 
 	/** Returns the current state in the form in which a store persists it. */
-	public LockSnapshot snapshot() {
+	public SerializedLock snapshot() {
 		String waitQueue = Stream.concat(this.members.lines(), this.queue.stream().map(QueueEntry::toString))
 			.collect(Collectors.joining("\n"));
 		String jobState = this.metadata.entrySet()
 			.stream()
 			.map((entry) -> entry.getKey() + "\n " + entry.getValue().replace("\n", "\n "))
 			.collect(Collectors.joining("\n"));
-		return new LockSnapshot((this.holder != null) ? this.holder.toString() : null, this.token,
+		return new SerializedLock((this.holder != null) ? this.holder.toString() : null, this.token,
 				toTimestamp(this.expiresAt), this.revoked, waitQueue, jobState, toTimestamp(this.retainUntil));
 	}
 
@@ -148,7 +148,7 @@ public final class LockState {
 		}
 		enqueue(request, now);
 		int position = this.queue.stream().map(QueueEntry::id).toList().indexOf(id) + 1;
-		Instant nextExpiry = this.members.firstExpiry().map(LockState::parse).orElse(this.expiresAt);
+		Instant nextExpiry = this.members.firstExpiry().map(StoredLock::parse).orElse(this.expiresAt);
 		return new AcquireResult.Queued(current.instanceId(), Duration.between(now, nextExpiry), position, true);
 	}
 
