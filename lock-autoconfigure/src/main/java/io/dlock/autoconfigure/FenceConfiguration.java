@@ -7,8 +7,10 @@ import javax.sql.DataSource;
 
 import io.dlock.autoconfigure.JdbcStoreConfiguration.LockDatabase;
 import io.dlock.autoconfigure.TransactionConfiguration.TransactionFences;
-import io.dlock.internal.store.jdbc.JdbcFence;
-import io.dlock.internal.transaction.TransactionFence;
+import io.dlock.internal.fence.FenceTableVerifier;
+import io.dlock.internal.fence.JdbcFence;
+import io.dlock.internal.fence.TransactionFence;
+import io.dlock.internal.sql.SchemaInitializationMode;
 
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
@@ -38,9 +40,9 @@ class FenceConfiguration {
 		// In-memory locks have no holders in other processes.
 		if (table != null && properties.store() != DlockProperties.Store.MEMORY) {
 			for (DataSource dataSource : selectDataSources(properties.fence(), beanFactory, dataSources)) {
-				String resolvedTable = new FenceTableInitializer(dataSource, table,
-						properties.jdbc().initializeSchema())
-					.initialize();
+				String resolvedTable = new FenceTableVerifier(dataSource, table,
+						SchemaInitializationMode.valueOf(properties.jdbc().initializeSchema().name()))
+					.verify();
 				addIfAbsent(fences, new TransactionFence(new JdbcFence(resolvedTable), dataSource));
 			}
 		}

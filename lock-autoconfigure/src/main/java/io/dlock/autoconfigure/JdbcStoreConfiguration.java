@@ -4,10 +4,10 @@ import javax.sql.DataSource;
 
 import com.zaxxer.hikari.HikariDataSource;
 import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.sql.SchemaInitializationMode;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.jdbc.JdbcLockStore;
 import io.dlock.internal.store.jdbc.JdbcStoreSettings;
-import io.dlock.internal.store.jdbc.SchemaInitializationMode;
 
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;

@@ -4,9 +4,9 @@ import java.util.List;
 import java.util.function.BiConsumer;
 
 import io.dlock.internal.core.TransactionalLease;
+import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.transaction.LoadedEntitiesWarning;
 import io.dlock.internal.transaction.SpringTransactionBinding;
-import io.dlock.internal.transaction.TransactionFence;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;

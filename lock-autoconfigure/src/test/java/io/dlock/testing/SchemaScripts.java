@@ -6,7 +6,7 @@ import java.sql.SQLException;
 
 import javax.sql.DataSource;
 
-import io.dlock.internal.store.jdbc.SchemaScript;
+import io.dlock.internal.sql.SchemaScript;
 
 import org.springframework.core.io.DefaultResourceLoader;
 import org.springframework.jdbc.datasource.init.ScriptUtils;

@@ -8,8 +8,8 @@ import java.util.stream.Stream;
 
 /**
  * The shared grants that hold a lock together, as part of its {@link StoredLock}. Like
- * those of the queue, their times stay {@linkplain StoredLock#TIME_FORMAT formatted}. This
- * class is not thread-safe.
+ * those of the queue, their times stay {@linkplain StoredLock#TIME_FORMAT formatted}.
+ * This class is not thread-safe.
  */
 final class GroupMembers {
 

@@ -5,8 +5,8 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A {@link StoredLock} in the form in which a database keeps it, one value per column. Times
- * have a precision of one microsecond.
+ * A {@link StoredLock} in the form in which a database keeps it, one value per column.
+ * Times have a precision of one microsecond.
  *
  * @param holder the {@link GrantId} of the holder, or {@code null} after a release
  * @param token the first fencing token of the latest grant, or 0 if there has been none

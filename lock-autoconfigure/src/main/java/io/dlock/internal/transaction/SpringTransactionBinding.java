@@ -23,6 +23,7 @@ import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.TransactionBinding;
 import io.dlock.internal.core.TransactionalLease;
+import io.dlock.internal.fence.TransactionFence;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.transaction.ConfigurableTransactionManager;

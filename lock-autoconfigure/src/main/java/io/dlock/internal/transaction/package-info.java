@@ -7,10 +7,8 @@
  * acquired in a transaction until that transaction completes, and verifies all leases of
  * the thread before each commit. This check is local, so it cannot stop a process that
  * pauses between the check and the commit.</li>
- * <li>{@link io.dlock.internal.transaction.TransactionFence} closes that gap in the
- * database. It reads the version of the lock's fence row before the lease's first
- * transaction, and each commit advances the row only if no other holder has done so in
- * the meantime. {@link io.dlock.internal.store.jdbc.JdbcFence} has the details.</li>
+ * <li>{@link io.dlock.internal.fence.TransactionFence} closes that gap in the
+ * database.</li>
  * </ol>
  * If either check fails, the transaction is rolled back with a
  * {@link io.dlock.StaleLockException}, which means that it can be retried.

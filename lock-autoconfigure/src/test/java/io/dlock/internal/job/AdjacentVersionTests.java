@@ -11,6 +11,7 @@ import java.util.Set;
 
 import io.dlock.Lease;
 import io.dlock.LockLostException;
+import io.dlock.internal.fence.JdbcFence;
 import io.dlock.internal.job.JobExecution.State;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.GrantId;
@@ -21,7 +22,6 @@ import io.dlock.internal.store.LockStore.ReleaseRequest;
 import io.dlock.internal.store.SerializedLock;
 import io.dlock.internal.store.StoreClient;
 import io.dlock.internal.store.StoredLock;
-import io.dlock.internal.store.jdbc.JdbcFence;
 import io.dlock.internal.store.jdbc.JdbcLockStore;
 import io.dlock.internal.store.jdbc.JdbcStoreFixture;
 import io.dlock.internal.store.redis.RedisLockStore;
@@ -210,7 +210,8 @@ class AdjacentVersionTests {
 	/** The metadata has been edited manually. */
 	@Test
 	void metadataWithoutTokenIsIgnoredAndReplaced() {
-		StoredLock lock = new StoredLock("report", new SerializedLock(null, 0, null, false, "", "report runs\n {}", null));
+		StoredLock lock = new StoredLock("report",
+				new SerializedLock(null, 0, null, false, "", "report runs\n {}", null));
 		assertThat(JobHistory.parse(lock.describe(NIGHT).metadata().get("report runs"))).isEqualTo(JobHistory.EMPTY);
 		Metadata metadata = new Metadata("report runs", 0, HISTORY, Duration.ofDays(1));
 		assertThat(lock.acquire(new AcquireRequest(HOLDER, Duration.ofSeconds(10), 0, null, metadata), NIGHT))

@@ -19,6 +19,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import com.zaxxer.hikari.util.Credentials;
 import io.dlock.LockRegistry;
 import io.dlock.StaleLockException;
+import io.dlock.internal.fence.TransactionFence;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SchemaScripts;

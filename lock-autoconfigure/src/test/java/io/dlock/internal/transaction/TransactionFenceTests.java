@@ -4,6 +4,7 @@ import java.io.Serializable;
 import java.util.concurrent.CompletableFuture;
 
 import io.dlock.StaleLockException;
+import io.dlock.internal.fence.TransactionFence;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplicationProcess;

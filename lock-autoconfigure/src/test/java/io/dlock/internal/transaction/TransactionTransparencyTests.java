@@ -26,7 +26,7 @@ import io.dlock.LockRegistry;
 import io.dlock.StaleLockException;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
-import io.dlock.internal.store.jdbc.JdbcFence;
+import io.dlock.internal.fence.JdbcFence;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SchemaScripts;

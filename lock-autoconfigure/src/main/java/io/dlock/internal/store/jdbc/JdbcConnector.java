@@ -8,6 +8,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
+import io.dlock.internal.sql.SqlErrors;
 import io.dlock.internal.store.StoreTimer;
 
 /**

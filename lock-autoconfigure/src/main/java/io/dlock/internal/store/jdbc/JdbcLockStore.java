@@ -7,6 +7,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 
+import io.dlock.internal.fence.JdbcFence;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.GrantId;
@@ -115,8 +116,8 @@ public final class JdbcLockStore implements LockStore {
 	}
 
 	/**
-	 * Returns twice the maximum backoff, because {@link JdbcConnector} adds it to the login
-	 * timeout and also waits for it after a failed login.
+	 * Returns twice the maximum backoff, because {@link JdbcConnector} adds it to the
+	 * login timeout and also waits for it after a failed login.
 	 */
 	@Override
 	public Duration maxReconnectBackoff() {

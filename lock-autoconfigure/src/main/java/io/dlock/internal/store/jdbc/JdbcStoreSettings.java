@@ -4,6 +4,9 @@ import java.time.Duration;
 
 import javax.sql.DataSource;
 
+import io.dlock.internal.fence.JdbcFence;
+import io.dlock.internal.sql.SchemaInitializationMode;
+
 /**
  * The settings of a {@link JdbcLockStore}.
  *

@@ -15,6 +15,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
 
+import io.dlock.internal.fence.JdbcFence;
+import io.dlock.internal.sql.Dialect;
+import io.dlock.internal.sql.SqlErrors;
 import io.dlock.internal.store.CorruptLockDataException;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.SerializedLock;
@@ -23,8 +26,8 @@ import io.dlock.internal.store.jdbc.LockRow.Change;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes the SQL for the lock table, which has a {@link LockRow} for each key. An instance
- * owns one connection and is used by one thread at a time.
+ * Executes the SQL for the lock table, which has a {@link LockRow} for each key. An
+ * instance owns one connection and is used by one thread at a time.
  * <p>
  * The connection is in auto-commit mode, so no row stays locked between two statements,
  * where a process pause would block every other instance. Updates check the version that
@@ -115,8 +118,8 @@ final class LockTable implements AutoCloseable {
 		Map<String, String> ids = keys.stream().collect(Collectors.toMap(JdbcFence::rowId, (key) -> key));
 		Map<String, LockRow> found = find("id IN " + placeholders(ids.size()), ids.keySet());
 		Map<String, LockRow> rows = new HashMap<>();
-		ids.forEach(
-				(id, key) -> rows.put(key, found.getOrDefault(id, new LockRow(id, key, this.now, 0, SerializedLock.EMPTY))));
+		ids.forEach((id, key) -> rows.put(key,
+				found.getOrDefault(id, new LockRow(id, key, this.now, 0, SerializedLock.EMPTY))));
 		return rows;
 	}
 
@@ -148,8 +151,8 @@ final class LockTable implements AutoCloseable {
 				this.now = Instant.EPOCH.plus(rows.getBigDecimal("micros").longValue(), ChronoUnit.MICROS);
 				String id = rows.getString("id");
 				if (id != null) {
-					found.put(id,
-							new LockRow(id, rows.getString("name"), this.now, rows.getLong("version"), readState(rows)));
+					found.put(id, new LockRow(id, rows.getString("name"), this.now, rows.getLong("version"),
+							readState(rows)));
 				}
 			}
 			return found;

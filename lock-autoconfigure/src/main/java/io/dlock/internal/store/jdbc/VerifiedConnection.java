@@ -2,6 +2,8 @@ package io.dlock.internal.store.jdbc;
 
 import java.sql.SQLException;
 
+import io.dlock.internal.fence.JdbcFence;
+
 /**
  * A connection to a writable server on which the tables exist and are accessible.
  *
@@ -10,11 +12,11 @@ import java.sql.SQLException;
  * @param server identifies the server process
  * @param address the user and URL, as the {@link JdbcFence} compares them
  */
-record VerifiedConnection(LockTable table, SchemaInitializer.Tables tables, String server, String address) {
+record VerifiedConnection(LockTable table, SchemaVerifier.Tables tables, String server, String address) {
 
 	/** Verifies a new connection, and creates missing tables if the settings allow it. */
 	static VerifiedConnection verify(JdbcStoreSettings settings, LockTable table) throws SQLException {
-		SchemaInitializer.Tables tables = new SchemaInitializer(settings, table).initialize();
+		SchemaVerifier.Tables tables = new SchemaVerifier(settings, table).verify();
 		table.pollDenied(); // The query for a table that did not exist yet has failed.
 		return new VerifiedConnection(table, tables, table.serverIdentity(), JdbcFence.address(table.connection()));
 	}

@@ -1,5 +1,5 @@
 /**
- * The lock store for relational databases, and the fence that rejects stale commits.
+ * The lock store for relational databases.
  * <p>
  * The lock table has one row per key and uses optimistic locking. Each command reads the
  * row together with the database's clock, applies a transition of
@@ -15,9 +15,8 @@
  * <li>{@code StatementBatcher} and {@code RowOperation} batch the commands and retry
  * conflicts.
  * <li>{@code LockTable} and {@code Dialect} contain the SQL.
- * <li>{@code JdbcConnector} and {@code ConnectionRefresher} open and replace the connection.
- * <li>{@link io.dlock.internal.store.jdbc.JdbcFence} runs in the application's
- * transactions, and is also used with the Redis store.
+ * <li>{@code JdbcConnector} and {@code ConnectionRefresher} open and replace the
+ * connection.
  * </ol>
  * <p>
  * Two versions of dlock share the tables during a rolling deployment. A column is

@@ -16,6 +16,7 @@ import javax.sql.DataSource;
 import io.dlock.Lease;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.sql.SchemaInitializationMode;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.SchemaScripts;

@@ -14,6 +14,7 @@ import java.util.regex.Pattern;
 import javax.sql.DataSource;
 
 import com.zaxxer.hikari.HikariDataSource;
+import io.dlock.internal.sql.SchemaInitializationMode;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.StoreClient;
 import io.dlock.internal.store.StoreFixture;

@@ -12,6 +12,7 @@ import javax.sql.DataSource;
 
 import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
+import io.dlock.internal.sql.SchemaInitializationMode;
 import io.dlock.internal.store.SerializedLock;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.testing.DatabaseServer;
@@ -224,7 +225,7 @@ class SchemaInitializationTests {
 
 		private static void initialize(DataSource dataSource, SchemaInitializationMode mode) throws SQLException {
 			try (LockTable table = new LockTable(dataSource.getConnection(), "dlock_locks", "app:one")) {
-				new SchemaInitializer(settings(dataSource, mode), table).initialize();
+				new SchemaVerifier(settings(dataSource, mode), table).verify();
 			}
 		}
 

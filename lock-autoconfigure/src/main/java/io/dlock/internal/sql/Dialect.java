@@ -1,4 +1,4 @@
-package io.dlock.internal.store.jdbc;
+package io.dlock.internal.sql;
 
 import java.sql.Connection;
 import java.sql.PreparedStatement;
@@ -22,7 +22,7 @@ import org.postgresql.PGStatement;
  * store runs through {@link #execute}, which lets the server enforce a timeout, so that a
  * statement does not keep running after its client has given up.
  */
-enum Dialect {
+public enum Dialect {
 
 	POSTGRES, MYSQL, H2,
 
@@ -40,7 +40,7 @@ enum Dialect {
 	private static final DateTimeFormatter MYSQL_DATETIME = DateTimeFormatter.ofPattern("uuuu-MM-dd HH:mm:ss.SSSSSS")
 		.withZone(ZoneOffset.UTC);
 
-	static Dialect of(Connection connection) throws SQLException {
+	public static Dialect of(Connection connection) throws SQLException {
 		return switch (connection.getMetaData().getDatabaseProductName()) {
 			case "PostgreSQL" -> POSTGRES;
 			case "MySQL", "MariaDB" -> MYSQL;
@@ -54,7 +54,7 @@ enum Dialect {
 	 * @return a comment to append to each statement if sessions cannot be labeled, or an
 	 * empty string
 	 */
-	String initializeSession(String instanceId, Connection connection) throws SQLException {
+	public String initializeSession(String instanceId, Connection connection) throws SQLException {
 		if (this == MYSQL) {
 			// The driver's cached auto-commit state can be wrong. The timeouts are for
 			// row locks (MySQL raises 0 to 1 s) and for table locks.
@@ -71,7 +71,7 @@ enum Dialect {
 	}
 
 	/** Returns the expression that selects a column for {@link #readTimestamp}. */
-	String selectTimestamp(String column) {
+	public String selectTimestamp(String column) {
 		return (this == MYSQL) ? "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', %1$s) AS %1$s".formatted(column) : column;
 	}
 
@@ -80,7 +80,7 @@ enum Dialect {
 	 * interpret it in that of the JVM or session, where it may fall into a daylight
 	 * saving gap. It is therefore read as a number and written as a string, both in UTC.
 	 */
-	@Nullable Instant readTimestamp(ResultSet row, String column) throws SQLException {
+	public @Nullable Instant readTimestamp(ResultSet row, String column) throws SQLException {
 		if (this == MYSQL) {
 			long micros = row.getLong(column);
 			return row.wasNull() ? null : Instant.EPOCH.plus(micros, ChronoUnit.MICROS);
@@ -94,7 +94,7 @@ enum Dialect {
 	}
 
 	/** Returns an expression whose value differs between server processes. */
-	String serverIdentity() {
+	public String serverIdentity() {
 		return switch (this) {
 			case POSTGRES -> "EXTRACT(EPOCH FROM pg_postmaster_start_time())";
 			// The upper bits of UUID_SHORT() are the start time of the server.
@@ -104,7 +104,7 @@ enum Dialect {
 	}
 
 	/** Returns an expression for the server's time in microseconds since the epoch. */
-	String clock() {
+	public String clock() {
 		if (this == MYSQL) {
 			return "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))";
 		}
@@ -115,7 +115,7 @@ enum Dialect {
 	 * Returns the template of an update that skips locked rows. Its format arguments are
 	 * the assignments and the condition.
 	 */
-	String updateMany(String table) {
+	public String updateMany(String table) {
 		String unlocked = "(SELECT id AS free FROM " + table + " WHERE %2$s";
 		if (this == MYSQL) {
 			// Without the hints, MySQL scans the table and blocks on each locked row.
@@ -127,7 +127,7 @@ enum Dialect {
 	}
 
 	/** Like {@link #updateMany}, but for a single row, and 25% faster in PostgreSQL. */
-	String updateOne(String table) {
+	public String updateOne(String table) {
 		if (this == POSTGRES) {
 			return "UPDATE " + table + " SET %1$s WHERE ctid = (SELECT ctid FROM " + table
 					+ " WHERE %2$s FOR UPDATE SKIP LOCKED)";
@@ -136,7 +136,7 @@ enum Dialect {
 	}
 
 	/** Returns the parameters of an update in the order of its placeholders. */
-	List<Object> updateParameters(Collection<?> assignments, Collection<?> condition) {
+	public List<Object> updateParameters(Collection<?> assignments, Collection<?> condition) {
 		boolean conditionFirst = this == MYSQL;
 		List<Object> parameters = new ArrayList<>(conditionFirst ? condition : assignments);
 		parameters.addAll(conditionFirst ? assignments : condition);
@@ -149,8 +149,8 @@ enum Dialect {
 	 * @param setting a {@code set_config} call that PostgreSQL runs in the same
 	 * transaction, or an empty string
 	 */
-	Statement execute(Connection connection, int timeoutSeconds, String setting, String sql, Collection<?> values)
-			throws SQLException {
+	public Statement execute(Connection connection, int timeoutSeconds, String setting, String sql,
+			Collection<?> values) throws SQLException {
 		boolean hasSetting = this == POSTGRES && !setting.isEmpty();
 		PreparedStatement statement = connection.prepareStatement(hasSetting ? "SELECT " + setting + "; " + sql : sql);
 		try {

@@ -1,4 +1,4 @@
-package io.dlock.internal.store.jdbc;
+package io.dlock.internal.fence;
 
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
@@ -20,7 +20,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.LossReason;
-import io.dlock.internal.store.jdbc.FenceTable.Outcome;
+import io.dlock.internal.fence.FenceTable.Outcome;
+import io.dlock.internal.sql.Dialect;
+import io.dlock.internal.sql.SchemaScript;
+import io.dlock.internal.sql.SqlErrors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -83,7 +86,7 @@ public final class JdbcFence {
 		this(table, null);
 	}
 
-	JdbcFence(String table, @Nullable Store store) {
+	public JdbcFence(String table, @Nullable Store store) {
 		if (!table.matches("(([\"`])[^\"`]+\\2\\.)?[\\w.$]+")) {
 			throw new IllegalArgumentException(
 					"Fence table name '" + table + "' must be an identifier, optionally qualified with a schema");
@@ -189,7 +192,7 @@ public final class JdbcFence {
 	}
 
 	/** Returns the user and URL without parameters, since the store adds some. */
-	static String address(Connection connection) throws SQLException {
+	public static String address(Connection connection) throws SQLException {
 		DatabaseMetaData metaData = connection.getMetaData();
 		return metaData.getUserName() + " at " + String.valueOf(metaData.getURL()).replaceFirst("[?;].*", "");
 	}
@@ -319,7 +322,7 @@ public final class JdbcFence {
 	}
 
 	/** The lock store whose database contains the fence table. */
-	interface Store {
+	public interface Store {
 
 		/** Reads a row on the store's connection. The result completes or times out. */
 		CompletableFuture<FenceRow> readFenceRow(String id);

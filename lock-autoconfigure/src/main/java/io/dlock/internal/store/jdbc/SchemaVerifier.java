@@ -7,17 +7,22 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.List;
 import java.util.Locale;
-import java.util.function.UnaryOperator;
 
+import io.dlock.internal.sql.Dialect;
+import io.dlock.internal.sql.SchemaInitializationMode;
+import io.dlock.internal.sql.SchemaScript;
+import io.dlock.internal.sql.SqlErrors;
+import io.dlock.internal.sql.TableCreator;
+import io.dlock.internal.sql.TableCreator.Table;
 import org.postgresql.PGResultSetMetaData;
 
 /**
- * Verifies that a new connection can use the lock and fence tables, and creates missing
- * ones from the {@link SchemaScript}. This happens when the store connects, after the
+ * Verifies that a new connection can use the lock and fence tables, and has the
+ * {@link TableCreator} add missing ones. This happens when the store connects, after the
  * application's migrations have run. No DDL is sent for a table that exists, so the user
  * needs no {@code CREATE} privilege then.
  */
-final class SchemaInitializer {
+final class SchemaVerifier {
 
 	private static final int MYSQL_SYNTAX_ERROR = 1064;
 
@@ -32,18 +37,18 @@ final class SchemaInitializer {
 
 	private final SchemaScript script;
 
-	SchemaInitializer(JdbcStoreSettings settings, LockTable locks) throws SQLException {
+	SchemaVerifier(JdbcStoreSettings settings, LockTable locks) throws SQLException {
 		this.settings = settings;
 		this.locks = locks;
 		this.script = SchemaScript.of(locks.connection());
 	}
 
 	/** Returns where the tables are, which can depend on the user of the connection. */
-	Tables initialize() throws SQLException {
+	Tables verify() throws SQLException {
 		try {
-			createIfMissing(this.settings.table(), this.script::createLockTable);
-			createIfMissing(this.settings.fenceTable(), this.script::createFenceTable);
-			return verify();
+			createIfMissing(this.settings.table(), Table.LOCKS);
+			createIfMissing(this.settings.fenceTable(), Table.FENCE);
+			return checkAccess();
 		}
 		catch (SQLException ex) {
 			throw explain(ex);
@@ -65,26 +70,25 @@ final class SchemaInitializer {
 		return ex;
 	}
 
-	private void createIfMissing(String table, UnaryOperator<String> definition) throws SQLException {
+	private void createIfMissing(String table, Table definition) throws SQLException {
 		if (exists(table)) {
 			return;
 		}
 		SchemaInitializationMode mode = this.settings.initializeSchema();
-		if (!mode.appliesTo(this.locks.connection())) {
-			throw new SQLException("Table '%s' does not exist, and dlock.jdbc.initialize-schema is '%s'. %s"
-				.formatted(table, mode.name().toLowerCase(Locale.ROOT), remedy()), SqlErrors.UNDEFINED_TABLE);
-		}
 		try {
-			execute(definition.apply(table));
-		}
-		catch (SQLException ex) {
-			// Despite IF NOT EXISTS, the statement fails in PostgreSQL and H2 if another
-			// instance creates the table at the same time.
-			if (!exists(table)) {
-				throw new SQLException("Table '%s' does not exist and could not be created (%s). %s".formatted(table,
-						ex.getMessage(), remedy()), ex.getSQLState(), ex);
+			if (new TableCreator(mode, this.locks.connection(), this::execute).create(definition, table)) {
+				return;
 			}
 		}
+		catch (SQLException ex) {
+			if (exists(table)) {
+				return;
+			}
+			throw new SQLException("Table '%s' does not exist and could not be created (%s). %s".formatted(table,
+					ex.getMessage(), remedy()), ex.getSQLState(), ex);
+		}
+		throw new SQLException("Table '%s' does not exist, and dlock.jdbc.initialize-schema is '%s'. %s"
+			.formatted(table, mode.name().toLowerCase(Locale.ROOT), remedy()), SqlErrors.UNDEFINED_TABLE);
 	}
 
 	private String remedy() {
@@ -116,7 +120,7 @@ final class SchemaInitializer {
 	 * Checks the columns, the privileges and that the server is writable, without writing
 	 * anything. A replica rejects {@code FOR UPDATE}.
 	 */
-	private Tables verify() throws SQLException {
+	private Tables checkAccess() throws SQLException {
 		execute("EXPLAIN INSERT INTO %1$s (%2$s) SELECT %2$s FROM %1$s WHERE 1 = 0".formatted(this.settings.table(),
 				"id, name, version, " + LockColumn.NAMES));
 		String sql = "SELECT * FROM %s, %s WHERE 1 = 0 FOR UPDATE SKIP LOCKED".formatted(this.settings.table(),

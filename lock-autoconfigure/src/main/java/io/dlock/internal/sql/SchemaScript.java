@@ -1,4 +1,4 @@
-package io.dlock.internal.store.jdbc;
+package io.dlock.internal.sql;
 
 import java.io.IOException;
 import java.io.InputStream;

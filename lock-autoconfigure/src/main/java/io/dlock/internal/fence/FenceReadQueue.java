@@ -1,4 +1,4 @@
-package io.dlock.internal.store.jdbc;
+package io.dlock.internal.fence;
 
 import java.sql.ResultSet;
 import java.sql.SQLException;
@@ -13,9 +13,9 @@ import java.util.concurrent.CompletableFuture;
 /**
  * Pending reads of the fence table on the store's connection. They are batched, so that
  * many transactions that begin at the same time do not delay renewals. Confined to the
- * thread of the {@link JdbcSession}.
+ * thread of the JDBC store.
  */
-final class FenceReadQueue {
+public final class FenceReadQueue {
 
 	private static final int MAX_BATCH_SIZE = 1000;
 
@@ -23,20 +23,20 @@ final class FenceReadQueue {
 
 	private final List<Read> pending = new ArrayList<>();
 
-	FenceReadQueue(String fenceTable) {
+	public FenceReadQueue(String fenceTable) {
 		this.fenceTable = fenceTable;
 	}
 
-	void add(String id, CompletableFuture<FenceRow> result) {
+	public void add(String id, CompletableFuture<FenceRow> result) {
 		this.pending.add(new Read(id, result));
 	}
 
 	/** Completes all pending reads, exceptionally if the query fails. */
-	void run(LockTable table) {
+	public void run(Query query) {
 		while (!this.pending.isEmpty()) {
 			List<Read> batch = this.pending.subList(0, Math.min(MAX_BATCH_SIZE, this.pending.size()));
 			try {
-				Map<String, FenceRow> rows = select(table, batch.stream().map(Read::id).toList());
+				Map<String, FenceRow> rows = select(query, batch.stream().map(Read::id).toList());
 				batch.forEach((read) -> read.result().complete(rows.getOrDefault(read.id(), FenceRow.MISSING)));
 			}
 			catch (SQLException ex) {
@@ -46,18 +46,26 @@ final class FenceReadQueue {
 		}
 	}
 
-	private Map<String, FenceRow> select(LockTable table, List<String> ids) throws SQLException {
+	private Map<String, FenceRow> select(Query query, List<String> ids) throws SQLException {
 		String sql = "SELECT token, version, id FROM %s WHERE id IN (%s)".formatted(this.fenceTable,
 				String.join(", ", Collections.nCopies(ids.size(), "?")));
-		// The query blocks if another session has locked the table, hence the timeout.
-		try (Statement statement = table.execute(LockTable.STATEMENT_TIMEOUT, sql, ids);
-				ResultSet result = statement.getResultSet()) {
+		try (Statement statement = query.execute(sql, ids); ResultSet result = statement.getResultSet()) {
 			Map<String, FenceRow> rows = new HashMap<>();
 			while (result.next()) {
 				rows.put(result.getString(3), FenceRow.from(result));
 			}
 			return rows;
 		}
+	}
+
+	/**
+	 * Executes a query on the store's connection. It needs a timeout, because it blocks
+	 * if another session has locked the table.
+	 */
+	public interface Query {
+
+		Statement execute(String sql, List<String> parameters) throws SQLException;
+
 	}
 
 	private record Read(String id, CompletableFuture<FenceRow> result) {

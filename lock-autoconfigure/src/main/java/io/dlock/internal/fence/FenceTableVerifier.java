@@ -1,4 +1,4 @@
-package io.dlock.autoconfigure;
+package io.dlock.internal.fence;
 
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -8,9 +8,10 @@ import java.util.Locale;
 import javax.sql.DataSource;
 
 import com.zaxxer.hikari.HikariDataSource;
-import io.dlock.autoconfigure.DlockProperties.InitializeSchema;
-import io.dlock.internal.store.jdbc.SchemaInitializationMode;
-import io.dlock.internal.store.jdbc.SchemaScript;
+import io.dlock.internal.sql.SchemaInitializationMode;
+import io.dlock.internal.sql.SchemaScript;
+import io.dlock.internal.sql.TableCreator;
+import io.dlock.internal.sql.TableCreator.Table;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,12 +25,12 @@ import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.util.ClassUtils;
 
 /**
- * Verifies the table of {@code dlock.fence.table} at startup, and creates it if it is
- * missing and {@code dlock.jdbc.initialize-schema} permits that.
+ * Verifies the table of {@code dlock.fence.table} at startup, and has the
+ * {@link TableCreator} add it if it is missing.
  */
-final class FenceTableInitializer {
+public final class FenceTableVerifier {
 
-	private static final Logger logger = LoggerFactory.getLogger(FenceTableInitializer.class);
+	private static final Logger logger = LoggerFactory.getLogger(FenceTableVerifier.class);
 
 	private static final int QUERY_TIMEOUT_SECONDS = 5;
 
@@ -39,10 +40,10 @@ final class FenceTableInitializer {
 
 	private final SchemaInitializationMode mode;
 
-	FenceTableInitializer(DataSource dataSource, String table, InitializeSchema mode) {
+	public FenceTableVerifier(DataSource dataSource, String table, SchemaInitializationMode mode) {
 		this.dataSource = dataSource;
 		this.table = table;
-		this.mode = SchemaInitializationMode.valueOf(mode.name());
+		this.mode = mode;
 	}
 
 	/**
@@ -50,7 +51,7 @@ final class FenceTableInitializer {
 	 * database only causes a warning.
 	 * @return the name by which transactions refer to the table
 	 */
-	String initialize() {
+	public String verify() {
 		// Not DataSourceUtils: a bean that acquires a lock during its initialization
 		// triggers this method inside its transaction, which must not be committed here.
 		try (Connection connection = this.dataSource.getConnection()) {
@@ -78,7 +79,7 @@ final class FenceTableInitializer {
 		// A failure to create the table is harmless if another instance has succeeded.
 		String failure = findReadFailure(connection);
 		if (failure != null) {
-			throw DlockProperties.invalid("fence.table", this.table,
+			throw new InvalidConfigurationPropertyValueException("dlock.fence.table", this.table,
 					("The table cannot be read in database %s (%s), and %s. Create it there as the script %s defines"
 							+ " dlock_fence. To fence a different DataSource, set dlock.fence.data-sources.")
 						.formatted(connection.getCatalog(), failure, explanation, SchemaScript.of(connection)));
@@ -96,14 +97,12 @@ final class FenceTableInitializer {
 	}
 
 	/** Returns the explanation to report if the table is still unusable afterwards. */
-	private String tryCreate(Connection connection) throws SQLException {
-		if (!this.mode.appliesTo(connection)) {
-			return "dlock.jdbc.initialize-schema is '" + this.mode.name().toLowerCase(Locale.ROOT) + "'";
-		}
+	private String tryCreate(Connection connection) {
 		try (Statement statement = connection.createStatement()) {
 			statement.setQueryTimeout(QUERY_TIMEOUT_SECONDS);
-			statement.execute(SchemaScript.of(connection).createFenceTable(this.table));
-			return "dlock does not alter existing tables";
+			return new TableCreator(this.mode, connection, statement::execute).create(Table.FENCE, this.table)
+					? "dlock does not alter existing tables"
+					: "dlock.jdbc.initialize-schema is '" + this.mode.name().toLowerCase(Locale.ROOT) + "'";
 		}
 		catch (SQLException ex) {
 			return "it could not be created (" + ex.getMessage() + ")";
@@ -139,7 +138,7 @@ final class FenceTableInitializer {
 		if (dataSource instanceof DelegatingDataSource proxy) {
 			return isSinglePool(proxy.getTargetDataSource());
 		}
-		return ClassUtils.isPresent("com.zaxxer.hikari.HikariDataSource", FenceTableInitializer.class.getClassLoader())
+		return ClassUtils.isPresent("com.zaxxer.hikari.HikariDataSource", FenceTableVerifier.class.getClassLoader())
 				&& dataSource instanceof HikariDataSource;
 	}
 

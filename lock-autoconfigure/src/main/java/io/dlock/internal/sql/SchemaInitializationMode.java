@@ -1,4 +1,4 @@
-package io.dlock.internal.store.jdbc;
+package io.dlock.internal.sql;
 
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -23,7 +23,7 @@ public enum SchemaInitializationMode {
 	 * @return whether to create missing tables
 	 * @throws SQLException if the metadata of the connection cannot be read
 	 */
-	public boolean appliesTo(Connection connection) throws SQLException {
+	boolean appliesTo(Connection connection) throws SQLException {
 		return this == ALWAYS || (this == EMBEDDED && connection.getMetaData().getURL().contains(":h2:mem"));
 	}
 

@@ -1,4 +1,4 @@
-package io.dlock.internal.store.jdbc;
+package io.dlock.internal.sql;
 
 import java.sql.SQLException;
 import java.sql.SQLTimeoutException;
@@ -13,13 +13,13 @@ import org.jspecify.annotations.Nullable;
  * (transaction rollback), 42 (syntax error or access rule violation), 53 (insufficient
  * resources) and HY (general error in MySQL and H2).
  */
-final class SqlErrors {
+public final class SqlErrors {
 
-	static final String CONNECTION_REJECTED = "08004";
+	public static final String CONNECTION_REJECTED = "08004";
 
-	static final String UNDEFINED_TABLE = "42P01";
+	public static final String UNDEFINED_TABLE = "42P01";
 
-	static final String INSUFFICIENT_RESOURCES = "53000";
+	public static final String INSUFFICIENT_RESOURCES = "53000";
 
 	private static final int MYSQL_LOCK_WAIT_TIMEOUT = 1205;
 
@@ -29,52 +29,52 @@ final class SqlErrors {
 	private SqlErrors() {
 	}
 
-	static boolean isReadOnly(SQLException ex) {
+	public static boolean isReadOnly(SQLException ex) {
 		return hasState(ex, "25006") || MYSQL_READ_ONLY.contains(ex.getErrorCode());
 	}
 
-	static boolean isAuthenticationFailure(@Nullable Throwable ex) {
+	public static boolean isAuthenticationFailure(@Nullable Throwable ex) {
 		return hasState(ex, "28");
 	}
 
 	/** Returns whether a reachable server rejected a login or its verification. */
-	static boolean isConnectionRejected(Throwable ex) {
+	public static boolean isConnectionRejected(Throwable ex) {
 		return hasState(ex, CONNECTION_REJECTED, "28", "3D", "42", "53");
 	}
 
 	/** Returns whether the user, its privileges or its schema may have been dropped. */
-	static boolean isAccessDenied(SQLException ex) {
+	public static boolean isAccessDenied(SQLException ex) {
 		return hasState(ex, "28", "3D", "3F", "42", "90096"); // 90096 is specific to H2
 	}
 
-	static boolean isMissingTable(SQLException ex) {
+	public static boolean isMissingTable(SQLException ex) {
 		return hasState(ex, UNDEFINED_TABLE, "42S0");
 	}
 
-	static boolean isMissingColumn(SQLException ex) {
+	public static boolean isMissingColumn(SQLException ex) {
 		return hasState(ex, "42703", "42S22");
 	}
 
-	static boolean isInvalidData(SQLException ex) {
+	public static boolean isInvalidData(SQLException ex) {
 		return hasState(ex, "22");
 	}
 
-	static boolean isConstraintViolation(SQLException ex) {
+	public static boolean isConstraintViolation(SQLException ex) {
 		return hasState(ex, "23");
 	}
 
 	/** Returns whether a single row of a batch may have caused the error. */
-	static boolean isRowSpecific(SQLException ex) {
+	public static boolean isRowSpecific(SQLException ex) {
 		return hasState(ex, "22", "23", "40", "HY");
 	}
 
 	/** Returns whether another session may have written or locked the row first. */
-	static boolean isConflict(SQLException ex) {
+	public static boolean isConflict(SQLException ex) {
 		return hasState(ex, "23", "40") || isTimeout(ex);
 	}
 
 	/** Returns whether the server cancelled a statement, typically in a lock wait. */
-	static boolean isTimeout(SQLException ex) {
+	public static boolean isTimeout(SQLException ex) {
 		return ex instanceof SQLTimeoutException || hasState(ex, "57014", "70100", "HYT00")
 				|| ex.getErrorCode() == MYSQL_LOCK_WAIT_TIMEOUT;
 	}

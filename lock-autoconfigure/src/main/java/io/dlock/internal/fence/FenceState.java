@@ -1,4 +1,4 @@
-package io.dlock.internal.store.jdbc;
+package io.dlock.internal.fence;
 
 import java.util.ArrayDeque;
 import java.util.Deque;

@@ -1,4 +1,4 @@
-package io.dlock.internal.transaction;
+package io.dlock.internal.fence;
 
 import java.sql.Connection;
 import java.sql.SQLException;

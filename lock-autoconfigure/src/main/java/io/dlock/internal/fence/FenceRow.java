@@ -1,4 +1,4 @@
-package io.dlock.internal.store.jdbc;
+package io.dlock.internal.fence;
 
 import java.sql.ResultSet;
 import java.sql.SQLException;
@@ -9,7 +9,7 @@ import java.sql.SQLException;
  * @param token the fencing token of the lease that committed last
  * @param version a number that increases with every commit under the lock
  */
-record FenceRow(long token, long version) {
+public record FenceRow(long token, long version) {
 
 	/** The state of a lock under which nothing has been committed. */
 	static final FenceRow MISSING = new FenceRow(0, 0);

@@ -1,4 +1,4 @@
-package io.dlock.internal.transaction;
+package io.dlock.internal.fence;
 
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -12,7 +12,6 @@ import javax.sql.DataSource;
 import io.dlock.LockLostException;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.TransactionalLease;
-import io.dlock.internal.store.jdbc.JdbcFence;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -65,7 +64,7 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 	}
 
 	/** Reads the baselines while the transaction does not have a connection yet. */
-	void beforeBegin(Object manager, TransactionExecution transaction, Collection<TransactionalLease> leases) {
+	public void beforeBegin(Object manager, TransactionExecution transaction, Collection<TransactionalLease> leases) {
 		JdbcFence fence = this.fenceSupplier.get();
 		if (fence == null || !this.dataSource.equals(TransactionResources.dataSource(manager))
 				|| fence.readBaselinesFromStore(leases)) {
@@ -93,7 +92,7 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 	/**
 	 * Reads the baselines that {@link #beforeBegin} could not. Usually there are none.
 	 */
-	void afterBegin(TransactionExecution transaction, Collection<TransactionalLease> leases) {
+	public void afterBegin(TransactionExecution transaction, Collection<TransactionalLease> leases) {
 		readBaselinesInTransaction(fenceFor(transaction), leases, false);
 	}
 
@@ -104,7 +103,7 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 	 * @return null, unless the transaction is aborted and cannot read the baseline. The
 	 * result then rejects its commit in case a rollback to a savepoint revives it
 	 */
-	@Nullable StaleLockException afterAcquire(TransactionalLease lease, boolean mayBorrow) {
+	public @Nullable StaleLockException afterAcquire(TransactionalLease lease, boolean mayBorrow) {
 		try {
 			readBaselinesInTransaction(fenceFor(null), List.of(lease), mayBorrow);
 			return null;
@@ -198,7 +197,7 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 	 * fetched its connection or has been aborted by the database has nothing to protect.
 	 * @return whether the transaction was checked
 	 */
-	boolean beforeCommit(TransactionExecution transaction, Collection<TransactionalLease> leases) {
+	public boolean beforeCommit(TransactionExecution transaction, Collection<TransactionalLease> leases) {
 		JdbcFence fence = fenceFor(transaction);
 		if (fence == null || transaction.isReadOnly()) {
 			return false;

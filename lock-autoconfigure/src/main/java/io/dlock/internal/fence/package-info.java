@@ -1,0 +1,23 @@
+/**
+ * The fence, which keeps two holders of a lock from both committing. It works with both
+ * stores, in the database of the application's transactions.
+ * <p>
+ * Suggested reading order:
+ * <ol>
+ * <li>{@link io.dlock.internal.fence.JdbcFence} has the rules. It reads the version of
+ * the lock's fence row before the lease's first transaction, and each commit advances the
+ * row only if no other holder has done so in the meantime.
+ * <li>{@code FenceTable} contains the SQL.
+ * <li>{@link io.dlock.internal.fence.TransactionFence} applies the fence to
+ * Spring-managed transactions.
+ * <li>{@code FenceTableVerifier} checks the table of {@code dlock.fence.table} at
+ * startup.
+ * </ol>
+ * The JDBC store verifies its own fence table along with the lock table, runs a
+ * {@code FenceReadQueue} on its connection, and deletes the fence row of a lock together
+ * with its expired lock row.
+ */
+@NullMarked
+package io.dlock.internal.fence;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,38 @@
+package io.dlock.internal.sql;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+
+/**
+ * Creates a table from the {@link SchemaScript} if {@code dlock.jdbc.initialize-schema}
+ * permits it. No other class creates tables. In PostgreSQL and H2, the statement fails
+ * despite {@code IF NOT EXISTS} if another instance creates the table at the same time,
+ * so callers look for the table again after a failure.
+ */
+public record TableCreator(SchemaInitializationMode mode, Connection connection, Ddl ddl) {
+
+	/** Returns false if the mode forbids creating the table. */
+	public boolean create(Table table, String name) throws SQLException {
+		if (!this.mode.appliesTo(this.connection)) {
+			return false;
+		}
+		SchemaScript script = SchemaScript.of(this.connection);
+		this.ddl.execute((table == Table.LOCKS) ? script.createLockTable(name) : script.createFenceTable(name));
+		return true;
+	}
+
+	/** The tables of dlock. */
+	public enum Table {
+
+		LOCKS, FENCE
+
+	}
+
+	/** Executes a statement on the connection, with the caller's timeout. */
+	public interface Ddl {
+
+		void execute(String sql) throws SQLException;
+
+	}
+
+}

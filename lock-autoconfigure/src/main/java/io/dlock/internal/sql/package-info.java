@@ -1,0 +1,8 @@
+/**
+ * What the JDBC store and the fence share: SQL dialects, error codes, the schema scripts
+ * and the {@link io.dlock.internal.sql.TableCreator}.
+ */
+@NullMarked
+package io.dlock.internal.sql;
+
+import org.jspecify.annotations.NullMarked;
