@@ -95,8 +95,8 @@ async function poll(instance) {
 			}
 		}
 		catch (error) {
-			// A paused process still accepts connections, but it does not respond.
-			setState(instance, error.name === 'TimeoutError' ? 'paused' : 'killed', requestedAt);
+			// A paused process still accepts connections, but it does not respond. Neither does one that is restarting.
+			setState(instance, error.name === 'TimeoutError' && instance.state !== 'killed' ? 'paused' : 'killed', requestedAt);
 		}
 		renderInstance(instance);
 		await sleep(POLL_INTERVAL);

@@ -113,28 +113,8 @@ class DemoTests {
 		Browser.setColorScheme(browser, "dark");
 		Browser.screenshot(browser, "demo-dark");
 		Browser.setColorScheme(browser, "light");
-		browser.navigate().refresh();
-		await().atMost(Duration.ofSeconds(30))
-			.until(() -> instances("leader").size() == 1 && number("#duplicates-without b") > 0);
 		assertThat(number("#duplicates-without b")).isBetween(duplicates, duplicates + 4);
 		assertThat(number("#duplicates-with b")).isZero();
-	}
-
-	/**
-	 * Stops the page's polling once it is full, the latest invoices have been sent once,
-	 * and the columns, which are polled separately, agree on who holds the job's lock.
-	 */
-	private static boolean freezeWhenSettled() {
-		return Boolean.TRUE.equals(browser.executeScript("""
-				const all = (selector) => [...document.querySelectorAll(selector)];
-				const holders = new Set(all('#lock-events .held:first-child em').map((note) => note.textContent));
-				const settled = all('#invoices tr').length === 12 && holders.size <= 1
-					&& all('#lock-events .held:first-child').length < 3
-					&& all('#invoices tr:nth-child(-n+3):not(.unprotected) .sent').length === 3;
-				if (settled) {
-					window.fetch = () => new Promise(() => {});
-				}
-				return settled;"""));
 	}
 
 	@Test
