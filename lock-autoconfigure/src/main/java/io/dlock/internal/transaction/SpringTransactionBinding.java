@@ -1,6 +1,7 @@
 package io.dlock.internal.transaction;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -114,11 +115,13 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 
 	@Override
 	public List<TransactionalLease> boundLeases() {
-		return this.transactions.get()
-			.stream()
-			.filter((state) -> state.phase != Phase.COMPLETED)
-			.flatMap((state) -> state.handles.keySet().stream())
-			.toList();
+		List<TransactionalLease> leases = new ArrayList<>();
+		for (TransactionState state : this.transactions.get()) {
+			if (state.phase != Phase.COMPLETED) {
+				leases.addAll(state.handles.keySet());
+			}
+		}
+		return leases;
 	}
 
 	@Override
