@@ -24,12 +24,12 @@ import org.slf4j.LoggerFactory;
 /**
  * Ensures that each scheduled execution of a job runs on one instance.
  * <p>
- * When a scheduler calls a job, the claimer reads the job's history. If an execution is
+ * When a scheduler calls a job, this class reads the job's history. If an execution is
  * due, it acquires the lock and records the execution in one atomic command, which the
- * store rejects if another instance has written the history in the meantime. The claimer
- * never waits for the lock: if an execution cannot start yet, it schedules another check.
- * See the {@linkplain io.dlock.internal.job package documentation} for the algorithm,
- * which starts in {@code claimIfDue}.
+ * store rejects if another instance has written the history in the meantime. It never
+ * waits for the lock: if an execution cannot start yet, it schedules another check. See
+ * the {@linkplain io.dlock.internal.job package documentation} for the algorithm, which
+ * starts in {@code claimIfDue}.
  */
 public final class ExecutionClaimer {
 

@@ -51,7 +51,7 @@ public final class JobOperations {
 		this.scheduling = scheduling;
 	}
 
-	/** Returns the report of each job, including its executions on all instances. */
+	/** Returns a report for each job, including its executions on all instances. */
 	public List<JobReport> describe() {
 		return describeAll((state, tasks) -> {
 		});
@@ -59,8 +59,8 @@ public final class JobOperations {
 
 	/**
 	 * Starts the due executions that no trigger has started.
-	 * @return the report of each job, or an empty list during shutdown, when a failed
-	 * read does not indicate a problem with a job
+	 * @return a report for each job, or an empty list during shutdown, when a failed read
+	 * does not indicate a problem with a job
 	 */
 	List<JobReport> poll() {
 		List<JobReport> reports = describeAll(this.claimer::onPoll);

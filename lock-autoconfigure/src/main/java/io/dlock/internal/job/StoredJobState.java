@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The state of a job as of one read from the store. Claiming, polling and the dashboard
- * all derive their view from it.
+ * all start from this state.
  *
  * @param history the reconciled history, including executions that the store has lost
  * @param pause the latest pause or resumption
