@@ -3,6 +3,8 @@ package io.dlock.autoconfigure;
 import java.util.List;
 import java.util.Objects;
 
+import io.dlock.internal.diagnostics.EnabledProperty;
+import io.dlock.internal.lifecycle.ApplicationBeans;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -119,7 +121,7 @@ class Boot3RedisImportFilter implements AutoConfigurationImportFilter, Environme
 	}
 
 	private static boolean sharesApplicationRedis(Environment environment, Binder binder) {
-		if (!OnDlockEnabledCondition.isEnabled(environment)) {
+		if (!EnabledProperty.isEnabled(environment)) {
 			return false;
 		}
 		DlockProperties properties = binder.bindOrCreate("dlock", DlockProperties.class);

@@ -10,15 +10,21 @@ import io.dlock.autoconfigure.DlockProperties.Store;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.LeaseSettings;
 import io.dlock.internal.core.TransactionBinding;
-import io.dlock.internal.memory.ApplicationLocksResetter;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.diagnostics.PropertyNameValidator;
+import io.dlock.internal.diagnostics.StartupHints;
+import io.dlock.internal.diagnostics.StartupHints.StoreInUse;
+import io.dlock.internal.lifecycle.ContextEventDispatcher;
+import io.dlock.internal.lifecycle.CurrentRequest;
+import io.dlock.internal.lifecycle.RegistryDependencyPostProcessor;
+import io.dlock.internal.lifecycle.RegistryLifecycle;
 import io.dlock.internal.store.LockStore;
+import io.dlock.internal.testsupport.ContextLocksResetter;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.internal.worker.WorkerSupervisor;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-import org.springframework.beans.factory.BeanCreationNotAllowedException;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -69,7 +75,7 @@ public final class DlockAutoConfiguration {
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 	static PropertyNameValidator dlockPropertyNameValidator(Environment environment) {
-		return new PropertyNameValidator(environment);
+		return new PropertyNameValidator(environment, DlockProperties.class);
 	}
 
 	@Bean
@@ -95,24 +101,8 @@ public final class DlockAutoConfiguration {
 				: new DefaultLockRegistry(store(stores, properties), settings, List.of(events::dispatch));
 		// The lifecycle depends on the registry, so it may not exist when the first lock
 		// is requested.
-		registry.setOnDemandStarter(() -> {
-			try {
-				if (context.isActive()) {
-					requireLifecycle(lifecycle).openOnDemand();
-				}
-			}
-			catch (BeanCreationNotAllowedException ex) {
-				// Startup has failed, so the registry stays closed and says so.
-			}
-		});
+		registry.setOnDemandStarter(() -> RegistryLifecycle.openOnDemand(lifecycle, context));
 		return registry;
-	}
-
-	private static RegistryLifecycle requireLifecycle(ObjectProvider<RegistryLifecycle> lifecycle) {
-		return lifecycle.getIfAvailable(() -> {
-			throw new IllegalStateException("dlock cannot start its LockRegistry because the bean has been wrapped or"
-					+ " replaced. Exclude the registry from the BeanPostProcessor that wraps it. To observe locks, listen for lock events");
-		});
 	}
 
 	private static LockStore store(ObjectProvider<LockStore> stores, DlockProperties properties) {
@@ -169,7 +159,15 @@ public final class DlockAutoConfiguration {
 	@Bean
 	@ConditionalOnBean(value = LockRegistry.class, search = SearchStrategy.CURRENT)
 	StartupHints dlockStartupHints(ConfigurableApplicationContext context, DlockProperties properties) {
-		return new StartupHints(context, properties);
+		return new StartupHints(context, storeInUse(context), properties.leaderElection().keys(),
+				properties.workers().enabled());
+	}
+
+	private static StoreInUse storeInUse(ApplicationContext context) {
+		if (context.containsLocalBean(JdbcStoreConfiguration.class.getName())) {
+			return StoreInUse.JDBC;
+		}
+		return context.containsLocalBean(RedisStoreConfiguration.class.getName()) ? StoreInUse.REDIS : StoreInUse.OTHER;
 	}
 
 	/** Joins the configured elections, but only in the context that owns the registry. */
@@ -231,7 +229,7 @@ public final class DlockAutoConfiguration {
 		}
 
 		@Bean
-		ApplicationLocksResetter dlockLocksResetter(InMemoryLocks locks, ObjectProvider<RegistryLifecycle> lifecycle,
+		ContextLocksResetter dlockLocksResetter(InMemoryLocks locks, ObjectProvider<RegistryLifecycle> lifecycle,
 				ObjectProvider<LockRegistry> registry, WorkerSupervisor workers, DlockProperties properties) {
 			return new ContextLocksResetter(locks, lifecycle, registry, workers, properties.leaderElection().keys());
 		}

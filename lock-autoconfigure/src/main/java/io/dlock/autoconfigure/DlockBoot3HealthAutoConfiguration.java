@@ -3,6 +3,7 @@ package io.dlock.autoconfigure;
 import io.dlock.LockRegistry;
 import io.dlock.internal.actuate.LockHealth;
 import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.lifecycle.RegistryLifecycle;
 import org.aopalliance.intercept.MethodInterceptor;
 
 import org.springframework.aop.framework.ProxyFactoryBean;

@@ -7,6 +7,7 @@ import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.actuate.DlockEndpointJmxExtension;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.JobOperations;
+import io.dlock.internal.lifecycle.RegistryLifecycle;
 import io.dlock.internal.reactive.ReactiveDashboardEndpointWebExtension;
 import io.dlock.internal.worker.WorkerSupervisor;
 

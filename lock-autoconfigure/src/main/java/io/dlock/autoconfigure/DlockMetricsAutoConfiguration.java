@@ -4,6 +4,7 @@ import io.dlock.LockRegistry;
 import io.dlock.internal.actuate.JobMetrics;
 import io.dlock.internal.actuate.LockMetrics;
 import io.dlock.internal.job.JobPoller;
+import io.dlock.internal.lifecycle.RegistryLifecycle;
 import io.dlock.internal.worker.WorkerSupervisor;
 import io.micrometer.core.instrument.MeterRegistry;
 

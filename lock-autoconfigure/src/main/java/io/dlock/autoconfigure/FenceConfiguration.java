@@ -11,6 +11,7 @@ import io.dlock.internal.fence.FenceTableVerifier;
 import io.dlock.internal.fence.JdbcFence;
 import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.sql.SchemaInitializationMode;
+import io.dlock.internal.store.jdbc.UnpooledDataSource;
 
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;

@@ -3,11 +3,12 @@ package io.dlock.autoconfigure;
 import javax.sql.DataSource;
 
 import com.zaxxer.hikari.HikariDataSource;
-import io.dlock.internal.memory.InMemoryLocks;
 import io.dlock.internal.sql.SchemaInitializationMode;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.jdbc.JdbcLockStore;
 import io.dlock.internal.store.jdbc.JdbcStoreSettings;
+import io.dlock.internal.store.jdbc.UnpooledDataSource;
+import io.dlock.internal.testsupport.InMemoryLocks;
 
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;

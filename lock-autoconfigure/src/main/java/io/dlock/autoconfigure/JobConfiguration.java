@@ -19,6 +19,8 @@ import io.dlock.internal.job.JobOperations;
 import io.dlock.internal.job.JobPoller;
 import io.dlock.internal.job.JobSchedulingConfigurer;
 import io.dlock.internal.job.ScheduledInvocationPostProcessor;
+import io.dlock.internal.lifecycle.ApplicationBeans;
+import io.dlock.internal.lifecycle.RegistryLifecycle;
 import io.dlock.internal.reactive.ReactorAdvice;
 import io.dlock.internal.worker.WorkerAnnotationParser;
 import io.dlock.internal.worker.WorkerBeanCollector;

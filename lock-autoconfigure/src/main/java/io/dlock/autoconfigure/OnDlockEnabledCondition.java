@@ -1,10 +1,10 @@
 package io.dlock.autoconfigure;
 
+import io.dlock.internal.diagnostics.EnabledProperty;
+
 import org.springframework.boot.autoconfigure.condition.ConditionOutcome;
 import org.springframework.boot.autoconfigure.condition.SpringBootCondition;
-import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.ConditionContext;
-import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 
 /**
@@ -14,13 +14,10 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
  */
 class OnDlockEnabledCondition extends SpringBootCondition {
 
-	static boolean isEnabled(Environment environment) {
-		return !Boolean.FALSE.equals(Binder.get(environment).bind("dlock.enabled", Boolean.class).orElse(null));
-	}
-
 	@Override
 	public ConditionOutcome getMatchOutcome(ConditionContext context, AnnotatedTypeMetadata metadata) {
-		return isEnabled(context.getEnvironment()) ? ConditionOutcome.match("dlock.enabled is not false")
+		return EnabledProperty.isEnabled(context.getEnvironment())
+				? ConditionOutcome.match("dlock.enabled is not false")
 				: ConditionOutcome.noMatch("dlock.enabled is false");
 	}
 

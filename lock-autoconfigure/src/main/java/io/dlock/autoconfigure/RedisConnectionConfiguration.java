@@ -3,12 +3,13 @@ package io.dlock.autoconfigure;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.Supplier;
 
-import io.dlock.autoconfigure.ConnectionFactoryPrerequisite.LateStoppingConnectionFactory;
-import io.dlock.autoconfigure.RotatingCredentials.Settings;
-import io.lettuce.core.AbstractRedisClient;
+import io.dlock.internal.store.redis.ConnectionFactories;
+import io.dlock.internal.store.redis.DedicatedConnectionFactory;
+import io.dlock.internal.store.redis.HandshakeTimeoutCustomizer;
+import io.dlock.internal.store.redis.RotatingCredentials;
+import io.dlock.internal.store.redis.RotatingCredentials.Settings;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.ClientOptions.DisconnectedBehavior;
 import io.lettuce.core.ClientOptions.ReauthenticateBehavior;
@@ -23,8 +24,6 @@ import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.Delay;
 import org.jspecify.annotations.Nullable;
 
-import org.springframework.aop.scope.ScopedObject;
-import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -38,7 +37,6 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.RedisClusterConfiguration;
-import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.RedisStaticMasterReplicaConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
@@ -119,7 +117,7 @@ class RedisConnectionConfiguration {
 	/** Copies the application's settings, overriding only those that dlock depends on. */
 	private static LettuceConnectionFactory create(LettuceConnectionFactory application,
 			LettuceClientConfigurationBuilder client, DlockProperties properties) {
-		if (configuration(application) instanceof RedisStaticMasterReplicaConfiguration) {
+		if (ConnectionFactories.configuration(application) instanceof RedisStaticMasterReplicaConfiguration) {
 			throw addressRequired("uses a static master/replica configuration, which does not identify the master");
 		}
 		LettuceClientConfiguration inherited = application.getClientConfiguration();
@@ -127,7 +125,7 @@ class RedisConnectionConfiguration {
 		if (inherited.isUseSsl()) {
 			client.useSsl().verifyPeer(inherited.getVerifyMode());
 		}
-		return create(() -> settings(target(application)), client,
+		return create(() -> settings(ConnectionFactories.target(application)), client,
 				inherited.getClientOptions().orElseGet(ClientOptions::create), properties);
 	}
 
@@ -158,7 +156,8 @@ class RedisConnectionConfiguration {
 		LettuceClientConfiguration client = factory.getClientConfiguration();
 		ClientOptions options = factory.isRunning() ? factory.getRequiredNativeClient().getOptions()
 				: client.getClientOptions().orElseGet(ClientOptions::create);
-		return new Settings(configuration(factory), client.isUseSsl() ? options.getSslOptions() : null,
+		return new Settings(ConnectionFactories.configuration(factory),
+				client.isUseSsl() ? options.getSslOptions() : null,
 				client.getRedisCredentialsProviderFactory().orElse(null));
 	}
 
@@ -243,17 +242,6 @@ class RedisConnectionConfiguration {
 		return socket.keepAlive(KeepAliveOptions.builder().enable().idle(idle).interval(idle).count(3).build()).build();
 	}
 
-	/** Returns the factory's configuration, for which there is no general getter. */
-	static RedisConfiguration configuration(LettuceConnectionFactory factory) {
-		return (RedisConfiguration) Objects
-			.requireNonNull(new DirectFieldAccessor(target(factory)).getPropertyValue("configuration"));
-	}
-
-	/** Unwraps a scoped proxy, whose fields are not initialized. */
-	private static LettuceConnectionFactory target(LettuceConnectionFactory factory) {
-		return (factory instanceof ScopedObject scoped) ? (LettuceConnectionFactory) scoped.getTargetObject() : factory;
-	}
-
 	/**
 	 * Binds the address of an application that uses Jedis or Redisson. The relevant
 	 * {@code spring.data.redis.*} properties have the same names as dlock's.
@@ -292,38 +280,6 @@ class RedisConnectionConfiguration {
 								+ "dlock.sentinel.nodes or dlock.cluster.nodes as well, or remove it.");
 			}
 		}
-	}
-
-	/**
-	 * Lettuce limits a handshake with the timeout of its URI, which Spring Data sets to
-	 * the command timeout. This factory therefore creates its client from a configuration
-	 * that has the connect timeout instead.
-	 */
-	private static final class DedicatedConnectionFactory extends LateStoppingConnectionFactory {
-
-		private final RotatingCredentials credentials;
-
-		private final LettuceClientConfiguration handshake;
-
-		DedicatedConnectionFactory(RotatingCredentials credentials, LettuceClientConfiguration client,
-				LettuceClientConfiguration handshake) {
-			super(credentials.initial().redis(), client);
-			this.credentials = credentials;
-			this.handshake = handshake;
-		}
-
-		@Override
-		protected AbstractRedisClient createClient() {
-			this.credentials.clientCreated();
-			return new LettuceConnectionFactory(this.credentials.initial().redis(), this.handshake) {
-
-				AbstractRedisClient client() {
-					return createClient();
-				}
-
-			}.client();
-		}
-
 	}
 
 }

@@ -7,17 +7,16 @@ import io.dlock.internal.core.TransactionalLease;
 import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.transaction.LoadedEntitiesWarning;
 import io.dlock.internal.transaction.SpringTransactionBinding;
+import io.dlock.internal.transaction.TransactionManagerPostProcessor;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
-import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Role;
 import org.springframework.transaction.ConfigurableTransactionManager;
-import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.function.SingletonSupplier;
 
@@ -64,23 +63,6 @@ class TransactionConfiguration {
 
 	/** The fences that {@link FenceConfiguration} provides if Spring JDBC is present. */
 	record TransactionFences(List<TransactionFence> all) {
-
-	}
-
-	/**
-	 * Registers the binding with every transaction manager. Spring Boot applies listener
-	 * beans only to the managers that it auto-configures.
-	 */
-	record TransactionManagerPostProcessor(
-			ObjectProvider<SpringTransactionBinding> binding) implements BeanPostProcessor {
-
-		@Override
-		public Object postProcessAfterInitialization(Object bean, String beanName) {
-			if (bean instanceof PlatformTransactionManager && bean instanceof ConfigurableTransactionManager manager) {
-				this.binding.getObject().register(manager);
-			}
-			return bean;
-		}
 
 	}
 

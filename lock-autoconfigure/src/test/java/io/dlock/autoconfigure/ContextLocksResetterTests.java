@@ -5,7 +5,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.event.LockLostEvent;
-import io.dlock.internal.memory.ApplicationLocksResetter;
+import io.dlock.internal.testsupport.ContextLocksResetter;
 import io.dlock.testing.EventRecorder;
 import io.dlock.testing.TestApplication;
 import org.junit.jupiter.api.Test;
@@ -27,7 +27,7 @@ class ContextLocksResetterTests {
 			.run("--dlock.store=memory")) {
 			Consumer consumer = context.getBean(Consumer.class);
 			await().until(() -> consumer.starts() == 1);
-			context.getBean(ApplicationLocksResetter.class).reset();
+			context.getBean(ContextLocksResetter.class).reset();
 			await().until(() -> consumer.starts() == 2);
 			assertThat(context.getBean(EventRecorder.class).events()).isNotEmpty()
 				.noneMatch(LockLostEvent.class::isInstance);

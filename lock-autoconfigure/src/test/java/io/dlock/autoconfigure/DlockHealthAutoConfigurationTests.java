@@ -1,7 +1,7 @@
 package io.dlock.autoconfigure;
 
 import io.dlock.LockRegistry;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.testing.RedisServer;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;

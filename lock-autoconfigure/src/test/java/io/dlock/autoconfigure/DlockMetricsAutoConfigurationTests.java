@@ -14,7 +14,7 @@ import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
 import io.dlock.internal.actuate.LockMetrics;
 import io.dlock.internal.job.JobPoller;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.internal.worker.WorkerSupervisor;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;

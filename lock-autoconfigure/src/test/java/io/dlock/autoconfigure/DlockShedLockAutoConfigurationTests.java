@@ -20,7 +20,7 @@ import io.dlock.StaleLockException;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.job.JobOperations;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;

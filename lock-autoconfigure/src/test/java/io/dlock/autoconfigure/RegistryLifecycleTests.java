@@ -11,6 +11,7 @@ import io.dlock.LockRegistry;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.lifecycle.RegistryLifecycle;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.testing.EventRecorder;
 import io.dlock.testing.NewThreads;

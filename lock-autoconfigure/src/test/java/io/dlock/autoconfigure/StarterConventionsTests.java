@@ -14,7 +14,8 @@ import io.dlock.annotation.SingletonWorker;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.actuate.LockMetrics;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.diagnostics.PropertyNameValidator;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.internal.worker.WorkerSupervisor;
 import io.dlock.testing.EventRecorder;
 import io.dlock.testing.TestApplication;
@@ -97,7 +98,7 @@ class StarterConventionsTests {
 	void emptySectionIsNotUnknown() {
 		MockEnvironment environment = new MockEnvironment().withProperty("dlock.sentinel", "");
 		ConfigurationPropertySources.attach(environment);
-		PropertyNameValidator validator = new PropertyNameValidator(environment);
+		PropertyNameValidator validator = new PropertyNameValidator(environment, DlockProperties.class);
 		assertThatNoException().isThrownBy(() -> validator.postProcessBeanFactory(new DefaultListableBeanFactory()));
 	}
 

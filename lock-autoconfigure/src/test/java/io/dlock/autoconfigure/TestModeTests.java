@@ -1,7 +1,7 @@
 package io.dlock.autoconfigure;
 
 import io.dlock.LockRegistry;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import org.junit.jupiter.api.RepeatedTest;
 
 import org.springframework.beans.factory.annotation.Autowired;

@@ -6,7 +6,7 @@ import java.time.Instant;
 import io.dlock.LockRegistry;
 import io.dlock.LockedRunnable;
 import io.dlock.event.LockEvent;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.testsupport.InMemoryLocks;
 
 import org.springframework.context.ApplicationListener;
 

@@ -1,6 +1,6 @@
 package io.dlock.test;
 
-import io.dlock.internal.memory.ApplicationLocksResetter;
+import io.dlock.internal.testsupport.ContextLocksResetter;
 import io.dlock.internal.transaction.SpringTransactionBinding;
 
 import org.springframework.test.context.TestContext;
@@ -41,8 +41,8 @@ class TestLocksTestExecutionListener extends AbstractTestExecutionListener {
 	public void afterTestMethod(TestContext test) {
 		if (test.hasApplicationContext()) {
 			test.getApplicationContext()
-				.getBeanProvider(ApplicationLocksResetter.class)
-				.ifAvailable(ApplicationLocksResetter::reset);
+				.getBeanProvider(ContextLocksResetter.class)
+				.ifAvailable(ContextLocksResetter::reset);
 		}
 	}
 

@@ -8,7 +8,7 @@ import javax.management.MBeanOperationInfo;
 import javax.management.MBeanServer;
 import javax.management.ObjectName;
 
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 

@@ -19,7 +19,7 @@ import java.util.regex.Pattern;
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;

@@ -9,7 +9,7 @@ import io.dlock.Leadership;
 import io.dlock.Lease;
 import io.dlock.LossReason;
 import io.dlock.event.LockAcquiredEvent;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

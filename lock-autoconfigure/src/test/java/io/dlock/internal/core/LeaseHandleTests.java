@@ -14,8 +14,8 @@ import io.dlock.LeaseGroup;
 import io.dlock.LockRegistry;
 import io.dlock.LossReason;
 import io.dlock.event.LockAcquiredEvent;
-import io.dlock.internal.memory.InMemoryLocks;
 import io.dlock.internal.store.memory.InMemoryLockStore;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 

@@ -14,7 +14,7 @@ import io.dlock.internal.job.JobExecution;
 import io.dlock.internal.job.JobExecution.State;
 import io.dlock.internal.job.JobOperations;
 import io.dlock.internal.job.JobReport;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.reactive.ReactiveLocks;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;

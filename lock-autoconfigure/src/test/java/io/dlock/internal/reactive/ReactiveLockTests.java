@@ -19,7 +19,7 @@ import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.context.CurrentJob;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.reactive.ReactiveLocks;
 import io.dlock.testing.Operator;
 import org.junit.jupiter.api.AfterAll;

@@ -12,7 +12,7 @@ import io.dlock.LockRegistry;
 import io.dlock.LockTimeoutException;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.testing.Operator;
 import jakarta.persistence.EntityManager;
 import org.awaitility.Awaitility;

@@ -16,7 +16,7 @@ import io.dlock.Lease;
 import io.dlock.LockException;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

@@ -24,7 +24,7 @@ import io.dlock.StaleLockException;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.context.CurrentLock;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.testing.TestApplications;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;

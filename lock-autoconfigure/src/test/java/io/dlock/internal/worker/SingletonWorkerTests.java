@@ -19,7 +19,7 @@ import io.dlock.internal.aop.AopTestContext;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.job.JobExecution;
 import io.dlock.internal.job.JobExecution.State;
-import io.dlock.internal.memory.InMemoryLocks;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.internal.worker.WorkerSupervisor.WorkerReport;
 import io.dlock.testing.EventRecorder;
 import io.dlock.testing.NewThreads;

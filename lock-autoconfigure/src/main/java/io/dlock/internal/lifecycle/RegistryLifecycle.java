@@ -1,0 +1,205 @@
+package io.dlock.internal.lifecycle;
+
+import java.time.Duration;
+import java.util.Collection;
+import java.util.function.Supplier;
+
+import io.dlock.LockRegistry;
+import io.dlock.LockRegistryClosedException;
+import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.InstanceStatus;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.beans.factory.BeanCreationNotAllowedException;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.SmartLifecycle;
+import org.springframework.context.event.ContextClosedEvent;
+import org.springframework.context.event.EventListener;
+
+/**
+ * Keeps the registry available for the whole life of the application context.
+ * <ol>
+ * <li>While beans are being created, the first request for a lock opens the registry. If
+ * there is none, the store is not contacted before the lifecycle phase.</li>
+ * <li>On {@link #start()}, deferred events are published and leader elections begin.</li>
+ * <li>When the context closes, {@link #stop()} runs after web servers, schedulers and
+ * executors have stopped. It gives work that Spring does not track, such as that on
+ * virtual threads, one more shutdown phase to finish.</li>
+ * <li>{@link #destroy()} is the destruction callback of the registry's bean, so Spring
+ * invokes it after destroying the beans that depend on the registry.</li>
+ * </ol>
+ * When the context is only paused, {@link #stop()} stops the registry immediately.
+ */
+public final class RegistryLifecycle implements SmartLifecycle {
+
+	/** The name of the registry's bean. */
+	public static final String REGISTRY = "dlockRegistry";
+
+	private static final Logger logger = LoggerFactory.getLogger(RegistryLifecycle.class);
+
+	/** After schedulers and executors stop, and before connection factories do. */
+	private static final int PHASE = 1024;
+
+	private final DefaultLockRegistry registry;
+
+	private final ConfigurableApplicationContext context;
+
+	private final ContextEventDispatcher events;
+
+	private final Supplier<Duration> gracePeriod;
+
+	private final Duration storeTimeout;
+
+	/** Written while holding this object's monitor. */
+	private volatile State state = State.NEW;
+
+	/**
+	 * The part of the grace period that {@link #stop()} has left for {@link #destroy()}.
+	 */
+	private volatile Duration remainingGracePeriod = Duration.ZERO;
+
+	public RegistryLifecycle(DefaultLockRegistry registry, ConfigurableApplicationContext context,
+			ContextEventDispatcher events, Supplier<Duration> gracePeriod, Duration commandTimeout) {
+		this.registry = registry;
+		this.context = context;
+		this.events = events;
+		this.gracePeriod = gracePeriod;
+		this.storeTimeout = commandTimeout.plusSeconds(1);
+	}
+
+	/** Returns the registry behind any AOP proxies. */
+	public static LockRegistry unwrap(LockRegistry registry) {
+		return (AopProxyUtils.getSingletonTarget(registry) instanceof LockRegistry target) ? unwrap(target) : registry;
+	}
+
+	/** Returns dlock's own registry, or {@code null} if it has been replaced. */
+	public static @Nullable DefaultLockRegistry findDefault(ObjectProvider<LockRegistry> registry) {
+		return (unwrap(registry.getObject()) instanceof DefaultLockRegistry found) ? found : null;
+	}
+
+	/** Creates the lifecycle bean if necessary, and opens its registry. */
+	public static void openOnDemand(ObjectProvider<RegistryLifecycle> lifecycle,
+			ConfigurableApplicationContext context) {
+		try {
+			if (context.isActive()) {
+				requireLifecycle(lifecycle).openOnDemand();
+			}
+		}
+		catch (BeanCreationNotAllowedException ex) {
+			// Startup has failed, so the registry stays closed and says so.
+		}
+	}
+
+	private static RegistryLifecycle requireLifecycle(ObjectProvider<RegistryLifecycle> lifecycle) {
+		return lifecycle.getIfAvailable(() -> {
+			throw new IllegalStateException("dlock cannot start its LockRegistry because the bean has been wrapped or"
+					+ " replaced. Exclude the registry from the BeanPostProcessor that wraps it. To observe locks, listen for lock events");
+		});
+	}
+
+	/** Opens the registry for an initialization or destruction callback. */
+	public void openOnDemand() {
+		if (this.state == State.DESTROYED && this.context.isActive()) {
+			throw new LockRegistryClosedException("Locks are no longer available because the LockRegistry has been"
+					+ " destroyed. To lock in a destruction callback, inject the registry into that bean, or annotate"
+					+ " the bean with @DependsOn(\"" + REGISTRY + "\")");
+		}
+		if (!canOpenOnDemand()) {
+			return;
+		}
+		try {
+			prepareStore();
+		}
+		catch (BeanCreationNotAllowedException ex) {
+			// Startup failed before the store was ready, so the request for the lock
+			// fails.
+			return;
+		}
+		synchronized (this) {
+			if (canOpenOnDemand()) {
+				this.registry.open();
+			}
+		}
+		if (this.context.isClosed()) {
+			this.registry.drain();
+		}
+	}
+
+	private boolean canOpenOnDemand() {
+		State current = this.state;
+		return current == State.NEW || (current == State.STOPPED && this.context.isClosed());
+	}
+
+	private void prepareStore() {
+		prerequisites().forEach(StorePrerequisite::prepare);
+	}
+
+	private Collection<StorePrerequisite> prerequisites() {
+		return this.context.getBeanFactory().getBeansOfType(StorePrerequisite.class, false, false).values();
+	}
+
+	@Override
+	public void start() {
+		prepareStore();
+		this.events.start();
+		this.registry.start();
+		setState(State.RUNNING);
+		logger.info("dlock {} started with instance ID {}", InstanceStatus.VERSION, this.registry.instanceId());
+	}
+
+	/** Withdraws from leader elections. Requests and jobs can still acquire locks. */
+	@EventListener
+	void onClosed(ContextClosedEvent event) {
+		if (event.getApplicationContext() == this.context) {
+			this.registry.drain();
+		}
+	}
+
+	@Override
+	public void stop() {
+		setState(State.STOPPED);
+		if (!this.context.isClosed()) {
+			this.registry.stop(Duration.ZERO, this.storeTimeout);
+			return;
+		}
+		long start = System.nanoTime();
+		Duration gracePeriod = this.gracePeriod.get();
+		this.registry.finishWork(gracePeriod, this.storeTimeout);
+		Duration remaining = gracePeriod.minusNanos(System.nanoTime() - start);
+		this.remainingGracePeriod = remaining.isNegative() ? Duration.ZERO : remaining;
+		if (!prerequisites().stream().allMatch(StorePrerequisite::lastsUntilDestruction)) {
+			// This is the last opportunity to release the remaining locks.
+			this.registry.stop(this.remainingGracePeriod, this.storeTimeout);
+		}
+	}
+
+	public void destroy() {
+		setState(State.DESTROYED);
+		this.registry.stop(this.remainingGracePeriod, this.storeTimeout);
+	}
+
+	private synchronized void setState(State state) {
+		this.state = state;
+	}
+
+	@Override
+	public boolean isRunning() {
+		return this.state == State.RUNNING;
+	}
+
+	@Override
+	public int getPhase() {
+		return PHASE;
+	}
+
+	private enum State {
+
+		NEW, RUNNING, STOPPED, DESTROYED
+
+	}
+
+}

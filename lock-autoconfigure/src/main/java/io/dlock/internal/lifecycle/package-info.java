@@ -1,0 +1,8 @@
+/**
+ * Ties the registry and its events to the application context. Start with
+ * {@link io.dlock.internal.lifecycle.RegistryLifecycle}.
+ */
+@NullMarked
+package io.dlock.internal.lifecycle;
+
+import org.jspecify.annotations.NullMarked;

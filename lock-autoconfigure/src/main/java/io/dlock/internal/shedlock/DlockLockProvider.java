@@ -1,0 +1,59 @@
+package io.dlock.internal.shedlock;
+
+import java.util.Optional;
+
+import io.dlock.Lease;
+import io.dlock.LockKind;
+import io.dlock.LockOptions;
+import io.dlock.LockRegistry;
+import io.dlock.LossReason;
+import io.dlock.internal.core.InternalRegistry;
+import io.dlock.internal.core.LeaseControl;
+import io.dlock.internal.lifecycle.RegistryLifecycle;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockProvider;
+import net.javacrumbs.shedlock.core.SimpleLock;
+
+/**
+ * Provides locks that are renewed while the task runs, up to {@code lockAtMostFor}.
+ * ShedLock skips a task silently when the result is empty, so an empty result always
+ * means that the lock is held. Every other failure is thrown.
+ */
+public class DlockLockProvider implements LockProvider {
+
+	private final LockRegistry locks;
+
+	public DlockLockProvider(LockRegistry locks) {
+		this.locks = locks;
+	}
+
+	@Override
+	public Optional<SimpleLock> lock(LockConfiguration lock) {
+		return registry(this.locks)
+			.obtain(lock.getName(), LockKind.JOB, LockOptions.defaults().withMaxHold(lock.getLockAtMostFor()),
+					lock.getLockAtLeastFor(), null)
+			.tryAcquire()
+			.map(DlockLockProvider::toSimpleLock);
+	}
+
+	/**
+	 * ShedLock frees a lock at {@code lockAtMostFor}, even if the task is still running.
+	 */
+	private static SimpleLock toSimpleLock(Lease lease) {
+		lease.onLost((reason) -> {
+			if (reason == LossReason.MAX_HOLD_EXCEEDED) {
+				LeaseControl.of(lease).releaseForAllHandles();
+			}
+		});
+		return lease::close;
+	}
+
+	private static InternalRegistry registry(LockRegistry locks) {
+		if (RegistryLifecycle.unwrap(locks) instanceof InternalRegistry registry) {
+			return registry;
+		}
+		throw new IllegalStateException("ShedLock requires dlock's own LockRegistry, but that bean has been replaced."
+				+ " In a test, set dlock.store=memory instead of mocking the registry");
+	}
+
+}

@@ -1,0 +1,70 @@
+package io.dlock.internal.store.redis;
+
+import java.util.Objects;
+
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.aop.scope.ScopedObject;
+import org.springframework.beans.DirectFieldAccessor;
+import org.springframework.data.redis.connection.RedisConfiguration;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.connection.RedisSentinelConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+
+/**
+ * Inspects and describes connection factories, both dlock's and the application's.
+ */
+public final class ConnectionFactories {
+
+	private ConnectionFactories() {
+	}
+
+	/** Returns the factory's configuration, for which there is no general getter. */
+	public static RedisConfiguration configuration(LettuceConnectionFactory factory) {
+		return (RedisConfiguration) Objects
+			.requireNonNull(new DirectFieldAccessor(target(factory)).getPropertyValue("configuration"));
+	}
+
+	/** Unwraps a scoped proxy, whose fields are not initialized. */
+	public static LettuceConnectionFactory target(LettuceConnectionFactory factory) {
+		return (factory instanceof ScopedObject scoped) ? (LettuceConnectionFactory) scoped.getTargetObject() : factory;
+	}
+
+	/**
+	 * Returns a hint for connection errors if dlock's address differs from the
+	 * application's, or an empty string.
+	 */
+	public static String addressHint(LettuceConnectionFactory factory, @Nullable RedisConnectionFactory application) {
+		RedisConfiguration configuration = configuration(factory);
+		// Without a dlock address, both factories share one configuration instance. A
+		// scoped bean is skipped because its scope may not be active.
+		if (application instanceof LettuceConnectionFactory lettuce && !(lettuce instanceof ScopedObject)
+				&& configuration(lettuce) != configuration) {
+			return ". dlock connects to " + describeConnection(factory) + ", and the application to "
+					+ describeConnection(lettuce)
+					+ ", with different client settings. To use the application's connection settings, remove the dlock.* address";
+		}
+		return "";
+	}
+
+	private static String describeConnection(LettuceConnectionFactory factory) {
+		String user = RedisConfiguration.getUsernameOrElse(configuration(factory), () -> null);
+		return "%s, database %d, as user %s, with%s TLS".formatted(description(factory), factory.getDatabase(),
+				Objects.requireNonNullElse(user, "default"), factory.isUseSsl() ? "" : "out");
+	}
+
+	public static String description(LettuceConnectionFactory factory) {
+		RedisSentinelConfiguration sentinels = factory.getSentinelConfiguration();
+		if (factory.getClusterConfiguration() != null) {
+			return "Redis Cluster at " + factory.getClusterConfiguration().getClusterNodes();
+		}
+		if (factory.getSocketConfiguration() != null) {
+			return "Redis at " + factory.getSocketConfiguration().getSocket();
+		}
+		if (sentinels == null) {
+			return "Redis at " + RedisAddress.hostAndPort(factory.getHostName(), factory.getPort());
+		}
+		return "Redis master %s (sentinels: %s)".formatted(sentinels.getMaster(), sentinels.getSentinels());
+	}
+
+}

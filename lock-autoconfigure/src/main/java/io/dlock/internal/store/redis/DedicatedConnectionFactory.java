@@ -1,0 +1,62 @@
+package io.dlock.internal.store.redis;
+
+import io.lettuce.core.AbstractRedisClient;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationContextAware;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+
+/**
+ * dlock's own connection factory. It keeps its connections until it is destroyed, unless
+ * the context is only paused.
+ * <p>
+ * Lettuce limits a handshake with the timeout of its URI, which Spring Data sets to the
+ * command timeout. This factory therefore creates its client from a configuration that
+ * has the connect timeout instead.
+ */
+public final class DedicatedConnectionFactory extends LettuceConnectionFactory implements ApplicationContextAware {
+
+	private final RotatingCredentials credentials;
+
+	private final LettuceClientConfiguration handshake;
+
+	private volatile @Nullable ApplicationContext context;
+
+	public DedicatedConnectionFactory(RotatingCredentials credentials, LettuceClientConfiguration client,
+			LettuceClientConfiguration handshake) {
+		super(credentials.initial().redis(), client);
+		this.credentials = credentials;
+		this.handshake = handshake;
+	}
+
+	@Override
+	protected AbstractRedisClient createClient() {
+		this.credentials.clientCreated();
+		return new LettuceConnectionFactory(this.credentials.initial().redis(), this.handshake) {
+
+			AbstractRedisClient client() {
+				return createClient();
+			}
+
+		}.client();
+	}
+
+	@Override
+	public void setApplicationContext(ApplicationContext context) {
+		this.context = context;
+	}
+
+	@Override
+	public void stop(Runnable callback) {
+		boolean closing = this.context instanceof ConfigurableApplicationContext configurable
+				&& configurable.isClosed();
+		if (!closing) {
+			stop();
+		}
+		callback.run();
+	}
+
+}

@@ -1,0 +1,64 @@
+package io.dlock.internal.testsupport;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+
+import io.dlock.LockRegistry;
+import io.dlock.internal.lifecycle.RegistryLifecycle;
+import io.dlock.internal.worker.WorkerSupervisor;
+
+import org.springframework.beans.factory.ObjectProvider;
+
+/**
+ * Resets the in-memory locks of a context between tests. Workers and the registry are
+ * stopped and started in the same order as when the application restarts. Unlike
+ * {@link InMemoryLocks#reset()}, this also restarts a registry that a test has replaced
+ * with a spy, and rejoins the configured leader elections.
+ */
+public final class ContextLocksResetter {
+
+	/** A worker that takes longer to stop loses its lock. */
+	private static final Duration WORKER_TIMEOUT = Duration.ofSeconds(1);
+
+	private final InMemoryLocks locks;
+
+	private final ObjectProvider<RegistryLifecycle> lifecycle;
+
+	private final ObjectProvider<LockRegistry> registry;
+
+	private final WorkerSupervisor workers;
+
+	private final List<String> electionKeys;
+
+	public ContextLocksResetter(InMemoryLocks locks, ObjectProvider<RegistryLifecycle> lifecycle,
+			ObjectProvider<LockRegistry> registry, WorkerSupervisor workers, List<String> electionKeys) {
+		this.locks = locks;
+		this.lifecycle = lifecycle;
+		this.registry = registry;
+		this.workers = workers;
+		this.electionKeys = electionKeys;
+	}
+
+	public void reset() {
+		stopWorkers();
+		this.lifecycle.ifAvailable(RegistryLifecycle::stop);
+		this.locks.reset();
+		this.lifecycle.ifAvailable(RegistryLifecycle::start);
+		this.electionKeys.forEach(this.registry.getObject()::joinElection);
+		this.workers.start();
+	}
+
+	private void stopWorkers() {
+		CountDownLatch stopped = new CountDownLatch(1);
+		this.workers.stop(stopped::countDown);
+		try {
+			boolean unused = stopped.await(WORKER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+		}
+	}
+
+}

@@ -1,0 +1,129 @@
+package io.dlock.internal.testsupport;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.function.Consumer;
+
+import io.dlock.Lease;
+import io.dlock.LeaseGroup;
+import io.dlock.LockRegistry;
+import io.dlock.LockedRunnable;
+import io.dlock.event.LockEvent;
+import io.dlock.internal.core.CallContext;
+import io.dlock.internal.core.CallContext.JobAttempt;
+import io.dlock.internal.core.DefaultLeaseGroup;
+import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.LeaseSettings;
+
+/**
+ * A {@link DefaultLockRegistry} on an in-memory store, with controls for the clock, the
+ * availability of the store and a simulated second instance. The public {@code TestLocks}
+ * delegates to this class and documents its methods in detail.
+ */
+public final class InMemoryLocks implements AutoCloseable {
+
+	private static final Duration STOP_TIMEOUT = Duration.ofSeconds(2);
+
+	private final LeaseSettings settings;
+
+	private final AdjustableTimer timer = new AdjustableTimer((key) -> this.otherInstance.holds(key));
+
+	private final FaultInjectingLockStore store = new FaultInjectingLockStore(this.timer::nanoTime);
+
+	private final OtherInstance otherInstance = new OtherInstance(this.store.forAnotherInstance());
+
+	private final DefaultLockRegistry registry;
+
+	/** Creates and starts a registry with the default settings. */
+	public InMemoryLocks() {
+		this((event) -> {
+		});
+	}
+
+	/** Creates and starts a registry with the default settings and a listener. */
+	public InMemoryLocks(Consumer<LockEvent> listener) {
+		this(new LeaseSettings("test", Duration.ofSeconds(10), Duration.ofSeconds(2)), List.of(listener));
+		this.registry.start();
+	}
+
+	/** Creates a registry that the application context will start. */
+	public InMemoryLocks(LeaseSettings settings, List<Consumer<LockEvent>> listeners) {
+		this.settings = settings;
+		this.registry = new DefaultLockRegistry(this.store, settings, listeners, () -> this.timer);
+	}
+
+	public LockRegistry registry() {
+		return this.registry;
+	}
+
+	/** Acquires a lock as the other instance. */
+	public void holdElsewhere(String key) {
+		if (!this.otherInstance.acquire(key)) {
+			throw new IllegalStateException("Lock '" + key
+					+ "' could not be acquired by the simulated instance because this instance holds it. Release it first, or call takeOver()");
+		}
+	}
+
+	/** Releases a lock as the other instance. */
+	public void releaseElsewhere(String key) {
+		this.otherInstance.release(key);
+	}
+
+	/** Advances the clock by one TTL while the renewals of one lock fail. */
+	public void expire(String key) {
+		this.store.failRenewalsOf(key);
+		advance(this.settings.ttl());
+		this.store.failRenewalsOf(null);
+	}
+
+	/** Expires a lease and acquires the lock as the other instance. */
+	public void takeOver(String key) {
+		this.otherInstance.enqueueFirst(key);
+		expire(key);
+		// Claim the lock now, as a real waiter would when the TTL ends.
+		this.otherInstance.enqueueFirst(key);
+	}
+
+	/** Advances the clock and runs the tasks that become due. */
+	public void advance(Duration duration) {
+		this.timer.advance(duration.toNanos());
+	}
+
+	/** Runs code as a job execution that holds the lock {@code "job"}. */
+	public <E extends Exception> void runJob(Instant scheduledTime, int attempt, LockedRunnable<E> job) throws E {
+		Lease acquired = this.registry.obtain("job")
+			.tryAcquire()
+			.orElseThrow(() -> new IllegalStateException("The job did not run because lock 'job' is held"));
+		try (Lease lease = acquired) {
+			LeaseGroup leases = new DefaultLeaseGroup(List.of(lease));
+			new CallContext(CallContext.current(), leases, new JobAttempt(scheduledTime, attempt)).run(() -> {
+				lease.run(job);
+				return true;
+			});
+		}
+	}
+
+	/** Starts or ends a simulated outage. */
+	public void setAvailable(boolean available) {
+		this.store.setAvailable(available);
+	}
+
+	/** Discards all locks and job state, and ends a simulated outage. */
+	public void reset() {
+		boolean running = this.registry.isRunning();
+		close();
+		this.store.clear();
+		if (running) {
+			this.registry.start();
+		}
+	}
+
+	@Override
+	public void close() {
+		// During an outage, stop() would wait for releases that cannot succeed.
+		this.store.setAvailable(true);
+		this.registry.stop(Duration.ZERO, STOP_TIMEOUT);
+	}
+
+}

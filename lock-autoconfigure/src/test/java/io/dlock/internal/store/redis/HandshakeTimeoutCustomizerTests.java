@@ -1,0 +1,50 @@
+package io.dlock.internal.store.redis;
+
+import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+
+import io.dlock.testing.RedisServer;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisConnectionException;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.resource.ClientResources;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+
+/**
+ * Tests for {@link HandshakeTimeoutCustomizer}.
+ */
+@ExtendWith(OutputCaptureExtension.class)
+class HandshakeTimeoutCustomizerTests {
+
+	@Test
+	@Tag("slow")
+	void timeoutOfRefusedConnectionLogsNoErrorAfterShutdown(CapturedOutput output) throws Exception {
+		ClientResources resources = ClientResources.builder().nettyCustomizer(new HandshakeTimeoutCustomizer()).build();
+		try {
+			RedisURI uri = RedisURI.create("127.0.0.1", RedisServer.freePort());
+			uri.setTimeout(Duration.ofSeconds(1));
+			try (RedisClient client = RedisClient.create(resources, uri)) {
+				assertThatExceptionOfType(RedisConnectionException.class).isThrownBy(client::connect)
+					.havingRootCause()
+					.withMessageContaining("refused");
+			}
+			CountDownLatch timeoutPassed = new CountDownLatch(1);
+			resources.timer().newTimeout((timeout) -> timeoutPassed.countDown(), 1500, TimeUnit.MILLISECONDS);
+			timeoutPassed.await();
+		}
+		finally {
+			resources.shutdown().get();
+		}
+		assertThat(output).doesNotContain("Failed to submit a listener notification task");
+	}
+
+}
