@@ -1,7 +1,6 @@
 package io.dlock.autoconfigure;
 
 import java.time.Duration;
-import java.util.List;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -10,7 +9,7 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
 import io.dlock.internal.aop.LockAttributeSource;
 import io.dlock.internal.aop.PreLockCheckPostProcessor;
-import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.diagnostics.JobSupportCheck;
 import io.dlock.internal.job.ExecutionClaimer;
 import io.dlock.internal.job.JobAnnotationParser;
 import io.dlock.internal.job.JobCatalog;
@@ -119,26 +118,9 @@ class JobConfiguration {
 		}
 	}
 
-	/**
-	 * Fails startup if the registry cannot store the execution history, without which a
-	 * job would run once per instance. A mock, which has no instance ID, runs nothing.
-	 */
 	@Bean
 	SmartInitializingSingleton dlockJobSupportCheck(ConfigurableListableBeanFactory beanFactory) {
-		return () -> {
-			LockRegistry registry = RegistryLifecycle.unwrap(beanFactory.getBean(LockRegistry.class));
-			if (registry instanceof DefaultLockRegistry || registry.instanceId() == null) {
-				return;
-			}
-			List<String> jobs = new ApplicationBeans(beanFactory).methodsAnnotatedWith(SingletonJob.class.getName());
-			if (!jobs.isEmpty()) {
-				throw new IllegalStateException(
-						("@SingletonJob requires the auto-configured LockRegistry, but it was replaced by %s,"
-								+ " which cannot ensure that these jobs run once: %s. Remove that bean. To observe locks,"
-								+ " listen for lock events")
-							.formatted(registry.getClass().getName(), String.join(", ", jobs)));
-			}
-		};
+		return new JobSupportCheck(beanFactory);
 	}
 
 	/** Runs first, because other configurers may schedule tasks immediately. */

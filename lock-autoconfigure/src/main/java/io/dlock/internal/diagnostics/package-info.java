@@ -1,5 +1,5 @@
 /**
- * Startup hints, the validation of property names, and failure analyzers.
+ * Startup checks and hints, the validation of property names, and failure analyzers.
  */
 @NullMarked
 package io.dlock.internal.diagnostics;

@@ -16,7 +16,8 @@
  * conflicts.
  * <li>{@code LockTable} and {@code Dialect} contain the SQL.
  * <li>{@code JdbcConnector} and {@code ConnectionRefresher} open and replace the
- * connection.
+ * connection. {@code UnpooledDataSource} connects like the application's pool, and
+ * {@code SchemaVerifier} checks the tables.
  * </ol>
  * <p>
  * Two versions of dlock share the tables during a rolling deployment. A column is
