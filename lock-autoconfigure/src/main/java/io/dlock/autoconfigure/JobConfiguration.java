@@ -5,7 +5,6 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.dlock.LockRegistry;
-import io.dlock.annotation.SingletonJob;
 import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
 import io.dlock.internal.aop.LockAttributeSource;
 import io.dlock.internal.aop.PreLockCheckPostProcessor;
