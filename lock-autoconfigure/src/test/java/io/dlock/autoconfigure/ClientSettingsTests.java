@@ -77,6 +77,7 @@ class ClientSettingsTests {
 			Map.entry("eventLoopGroupProvider", THREADS), Map.entry("timer", THREADS), Map.entry("eventBus", THREADS),
 			Map.entry("commandLatencyRecorder", "dlock has separate meters"),
 			Map.entry("commandLatencyPublisherOptions", "dlock has separate meters"),
+			Map.entry("nettyCustomizer", "inherited through a wrapper, see RedisConnectionConfigurationTests"),
 			Map.entry("tracing", "polling would flood the traces"),
 			// Aliases in Spring Boot 3's version of Lettuce
 			Map.entry("bufferUsageRatio", "see decodeBufferPolicy"),

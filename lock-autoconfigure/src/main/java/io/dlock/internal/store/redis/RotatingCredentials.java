@@ -125,9 +125,7 @@ public final class RotatingCredentials implements RedisCredentialsProviderFactor
 			this.read.thread().start();
 		}
 		else if (this.read.ageNanos() > this.connectTimeout.toNanos()) {
-			TimeoutException hang = new TimeoutException("The source is blocked in the following call");
-			hang.setStackTrace(this.read.thread().getStackTrace());
-			warnOfFailure(hang);
+			warnOfFailure(new TimeoutException("The source is blocked. See dlock-credentials in a thread dump"));
 		}
 		return this.read;
 	}
