@@ -1,7 +1,6 @@
 package io.dlock.internal.lifecycle;
 
 import io.dlock.LockRegistryClosedException;
-import io.dlock.autoconfigure.DlockConnectionDetails;
 import io.dlock.internal.store.redis.DedicatedConnectionFactory;
 
 import org.springframework.context.ConfigurableApplicationContext;
