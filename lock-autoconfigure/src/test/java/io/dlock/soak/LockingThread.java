@@ -45,7 +45,7 @@ final class LockingThread implements Runnable {
 	private static final List<Target> EXCLUSIVE_TARGETS = List.of(Target.lock("plain"),
 			Target.lock("with {braces} and spaces"), Target.lock("ключ:42"));
 
-	/** The repetitions are weights. The lock on the semaphore's key drains it. */
+	/** Duplicate entries act as weights. The lock on the semaphore's key drains it. */
 	private static final List<Target> SHARED_TARGETS = Stream
 		.of(Collections.nCopies(7, new Target(SEMAPHORE, 2)), Collections.nCopies(2, new Target(SEMAPHORE, 3)),
 				List.of(Target.lock(SEMAPHORE)), Collections.nCopies(8, new Target(READ_WRITE_LOCK, Target.READER)),
