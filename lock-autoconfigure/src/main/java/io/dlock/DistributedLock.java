@@ -155,7 +155,9 @@ public interface DistributedLock extends Lock {
 
 	/**
 	 * Decrements the hold count of the current thread. When the count reaches zero, the
-	 * lock is released as described for {@link Lease#close()}.
+	 * lock is released as described for {@link Lease#close()}. If the thread owns the
+	 * exclusive lock, the read lock and the semaphore with the same key share its hold
+	 * count.
 	 * @throws IllegalMonitorStateException if the current thread does not own the lock
 	 * @throws LockLostException if the lock has been lost, unless a
 	 * {@link StaleLockException} has already reported the loss. The hold count is

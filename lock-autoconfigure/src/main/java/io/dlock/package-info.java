@@ -1,7 +1,7 @@
 /**
- * Distributed locks and leader election. The entry point is the auto-configured
- * {@link io.dlock.LockRegistry}. To run methods under a lock declaratively, see
- * {@link io.dlock.annotation}.
+ * Distributed locks, semaphores and leader election. The entry point is the
+ * auto-configured {@link io.dlock.LockRegistry}. To run methods under a lock
+ * declaratively, see {@link io.dlock.annotation}.
  * <p>
  * The documentation uses the following terms:
  * <dl>
@@ -17,7 +17,8 @@
  * {@code dlock.ttl} and is 10 seconds by default.</dd>
  * <dt>Fencing token</dt>
  * <dd>A number that increases with each lease of a lock, so that a resource can reject
- * stale writes from a former holder.</dd>
+ * stale writes from a former holder. Concurrent permits and read locks share one
+ * token.</dd>
  * </dl>
  * <p>
  * Apart from callbacks and listeners, the interfaces in this package are not intended to

@@ -40,7 +40,7 @@ public final class IgnoredAnnotationValidator {
 
 	private final LockAttributeSource attributeSource;
 
-	/** Creates a validator for the annotations that a source knows. */
+	/** Creates a validator for the annotations that the given source parses. */
 	public IgnoredAnnotationValidator(LockAttributeSource attributeSource) {
 		this.attributeSource = attributeSource;
 	}

@@ -21,7 +21,7 @@ import org.springframework.cache.interceptor.CacheInterceptor;
  */
 record RepeatableAdvice(MethodInterceptor advice) implements MethodInterceptor {
 
-	/** Spring's other advice, including aspects, and dlock's own are already safe. */
+	/** Aspects, Spring's other advice and dlock's own advice are already repeatable. */
 	static boolean isRequiredFor(Advice advice) {
 		Class<?> type = advice.getClass();
 		boolean thirdParty = !type.getName().startsWith("org.springframework.") && !(advice instanceof LockInterceptor)

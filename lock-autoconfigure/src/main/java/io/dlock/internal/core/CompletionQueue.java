@@ -35,7 +35,7 @@ final class CompletionQueue implements Executor {
 
 	private int activeThreads;
 
-	/** Stays raised while threads are blocked, so that not every task awaits a check. */
+	/** Stays raised while threads are blocked, so that tasks need not await a check. */
 	private int threadLimit = THREADS;
 
 	private int startedSinceCheck;

@@ -88,7 +88,7 @@ final class GrantRequest {
 		return this.queued;
 	}
 
-	/** Returns whether the store has or may yet get a grant or queue entry. */
+	/** Returns whether the store has, or may still create, a grant or queue entry. */
 	boolean needsRelease() {
 		return this.mayBeStored || this.inFlight;
 	}

@@ -67,7 +67,7 @@ final class LeaseHandle implements Lease, LeaseControl {
 	 * Starts the cleaner's thread now, so that the first acquisition does not have to.
 	 */
 	static void startLeakDetection() {
-		// Initializing this class is all that it takes.
+		// The thread is started when this class is initialized.
 	}
 
 	/** Returns an additional handle, or {@code null} if the last one has been closed. */
@@ -119,7 +119,10 @@ final class LeaseHandle implements Lease, LeaseControl {
 		}
 	}
 
-	/** A callback always exits its lock, so its transactions remain checked. */
+	/**
+	 * Detaches a lost lease from its thread, unless a callback is running. A callback
+	 * always exits its lock, and its transactions must remain checked until then.
+	 */
 	void disownUnlessInCallback() {
 		this.disowned = this.callbacks == 0;
 	}

@@ -56,7 +56,7 @@
  * <h2>Who may change a lease</h2>
  * <p>
  * <strong>Only its {@link LockStateMachine} starts, extends or ends a lease</strong>, and
- * only while it holds its own lock. Every other party asks it to:
+ * only within a transition. All other code requests the change from the state machine:
  * <ul>
  * <li>The holder closes the last {@link LeaseHandle}, which calls
  * {@link LockStateMachine#release}. So do a resigning leadership and an acquisition whose
@@ -64,9 +64,10 @@
  * <li>{@link LeaseRenewer} passes the store's response to
  * {@link LockStateMachine#onRenewResponse}, which extends the grant or marks the lease as
  * lost. An operator's revocation also arrives this way.
- * <li>The {@code maxHold} timer and a fence that has seen a greater token call
- * {@link LockStateMachine#invalidate}. {@link GracefulShutdown} invalidates the leases
- * that are still in use and releases the others.
+ * <li>The {@code maxHold} timer calls {@link LockStateMachine#invalidate}, and a fence
+ * that has seen a greater token reaches {@link LockStateMachine#onStaleToken}.
+ * {@link GracefulShutdown} invalidates the leases that are still in use and releases the
+ * others.
  * <li>Expiry needs no caller: the lease is invalid as soon as the clock says so, and the
  * next transition records the loss.
  * </ul>
@@ -75,7 +76,8 @@
  * not affect its validity and changes through its own methods. Code outside this package
  * sees a lease as a {@link io.dlock.Lease}, a {@link LeaseControl} (annotated methods,
  * jobs and workers) or a {@link TransactionalLease} (transactions), and the registry as
- * an {@link InternalRegistry} or an {@link InspectableRegistry}.
+ * an {@link InternalRegistry} or an {@link InspectableRegistry}. Only the code that
+ * creates, starts or verifies the registry refers to {@link DefaultLockRegistry}.
  */
 @NullMarked
 package io.dlock.internal.core;

@@ -4,7 +4,7 @@ import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
 
 /**
- * Reads {@code dlock.enabled}, which is needed before and without any of dlock's beans.
+ * Reads {@code dlock.enabled}, which is needed even if none of dlock's beans exist.
  */
 public final class EnabledProperty {
 

@@ -1,12 +1,12 @@
 /**
- * The fence, which keeps two holders of a lock from both committing. It works with both
- * stores, in the database of the application's transactions.
+ * Prevents two overlapping holders of a lock from both committing. The fence works with
+ * both stores, in the database of the application's transactions.
  * <p>
  * Suggested reading order:
  * <ol>
- * <li>{@link io.dlock.internal.fence.JdbcFence} has the rules. It reads the version of
- * the lock's fence row before the lease's first transaction, and each commit advances the
- * row only if no other holder has done so in the meantime.
+ * <li>{@link io.dlock.internal.fence.JdbcFence} defines the rules. It reads the version
+ * of the lock's fence row before the lease's first transaction, and each commit advances
+ * the row only if no other holder has done so in the meantime.
  * <li>{@code FenceTable} contains the SQL.
  * <li>{@link io.dlock.internal.fence.TransactionFence} applies the fence to
  * Spring-managed transactions.

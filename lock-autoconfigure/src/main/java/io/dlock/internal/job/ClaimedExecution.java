@@ -45,8 +45,8 @@ public record ClaimedExecution(JobStateRepository repository, JobDefinition job,
 	}
 
 	/**
-	 * Runs code on the scheduler's thread so that its calls of other jobs are direct.
-	 * Operators and coroutines have no call context that would show this.
+	 * Runs code on the scheduler's thread and treats its calls of other jobs as direct.
+	 * Operators and coroutines have no call context that identifies the enclosing job.
 	 */
 	public void runAsPartOfJob(Runnable code) {
 		ScheduledInvocation.runWith(null, code);

@@ -36,8 +36,8 @@ public record JobDefinition(Supplier<Object> bean, Method method, String id, Sup
 		LockOptions lockOptions) implements LockAttribute {
 
 	/**
-	 * Returns the name for logs, metrics and the dashboard. Unlike the ID, it may also be
-	 * used by another application that shares the store.
+	 * Returns the name for logs, metrics and the dashboard. An explicit name is also the
+	 * ID. A derived name, unlike the default ID, omits the application name.
 	 */
 	@Override
 	public String name() {

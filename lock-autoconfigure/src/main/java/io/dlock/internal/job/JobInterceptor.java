@@ -61,7 +61,7 @@ public final class JobInterceptor implements LockInterceptor {
 		this.observationRegistry = observationRegistry;
 	}
 
-	/** Whether a proxy has this interceptor, as all proxies with locked methods do. */
+	/** Whether a proxy has this interceptor. Any proxy with a locked method has it. */
 	static boolean isAppliedTo(Advised proxy) {
 		return Stream.of(proxy.getAdvisors()).anyMatch((advisor) -> advisor.getAdvice() instanceof JobInterceptor);
 	}

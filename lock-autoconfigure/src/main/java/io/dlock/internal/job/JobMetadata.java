@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The metadata entries that the store keeps with a job's lock. Their names start with the
- * job's id, because several jobs can share a lock. Each entry has a token, and the store
+ * job's ID, because several jobs can share a lock. Each entry has a token, and the store
  * ignores a write whose token is lower than the stored one.
  */
 final class JobMetadata {

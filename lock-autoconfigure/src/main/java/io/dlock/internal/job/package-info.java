@@ -34,7 +34,8 @@
  * {@link io.dlock.internal.job.JobPolicy} instead, because the planner sees only the
  * policy.
  * <li>Apply it in the step that it affects. To show it to operators, add it to
- * {@link io.dlock.internal.job.JobReport}.
+ * {@link io.dlock.internal.job.JobReport} and to {@code JobDescriptor} in
+ * {@code actuate}.
  * </ol>
  *
  * <h2>Why a scheduled execution runs once</h2>

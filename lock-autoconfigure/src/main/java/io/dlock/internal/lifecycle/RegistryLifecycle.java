@@ -90,7 +90,7 @@ public final class RegistryLifecycle implements SmartLifecycle {
 			}
 		}
 		catch (BeanCreationNotAllowedException ex) {
-			// Startup has failed, so the registry stays closed and says so.
+			// Startup has failed, so the registry stays closed and rejects callers.
 		}
 	}
 

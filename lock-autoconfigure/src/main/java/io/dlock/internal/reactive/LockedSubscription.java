@@ -111,9 +111,8 @@ public final class LockedSubscription<T> {
 				terminate(failure);
 				return;
 			}
-			// An enclosing stream cancels this subscription and then releases its locks,
-			// so
-			// they must be retained before the check.
+			// Retain the enclosing locks before the check, because an enclosing stream
+			// cancels this subscription and then releases them.
 			LeaseGroup enclosing = retainEnclosing();
 			if (this.cancelled.isDone()) {
 				enclosing.releaseAsync();
@@ -141,7 +140,7 @@ public final class LockedSubscription<T> {
 		return leases;
 	}
 
-	/** The caller's locks must stay held even if this work outlives the caller's. */
+	/** The caller's locks must stay held even if this work outlives the caller. */
 	private LeaseGroup retainEnclosing() {
 		return RetainedLeases.retain((this.caller != null) ? this.caller.allLeases() : List.of());
 	}

@@ -110,7 +110,7 @@ final class ReactiveInvocation {
 	}
 
 	/**
-	 * Applies an interceptor to a copy of the invocation, which can be used only once.
+	 * Applies an interceptor to a copy, because an invocation can be used only once.
 	 */
 	Publisher<Object> apply(MethodInterceptor interceptor) {
 		try {

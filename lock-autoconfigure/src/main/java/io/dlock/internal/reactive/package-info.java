@@ -1,6 +1,7 @@
 /**
- * Runs Reactor pipelines and Kotlin coroutines under locks. No other internal package
- * refers to Reactor, so applications that do not use it never load these classes.
+ * Runs Reactor pipelines and Kotlin coroutines under locks. Apart from the credentials
+ * provider that Lettuce requires, no other internal code refers to Reactor, so
+ * applications that do not use it never load these classes.
  * <p>
  * To follow a call, read in this order:
  * <ol>

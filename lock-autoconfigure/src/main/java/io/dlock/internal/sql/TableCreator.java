@@ -11,7 +11,7 @@ import java.sql.SQLException;
  */
 public record TableCreator(SchemaInitializationMode mode, Connection connection, Ddl ddl) {
 
-	/** Returns false if the mode forbids creating the table. */
+	/** Returns {@code false} if the mode forbids creating the table. */
 	public boolean create(Table table, String name) throws SQLException {
 		if (!this.mode.appliesTo(this.connection)) {
 			return false;

@@ -10,7 +10,7 @@
  * <li>{@link io.dlock.internal.worker.WorkerSupervisor} starts and stops the workers with
  * the application.
  * <li>{@link io.dlock.internal.worker.Worker} competes for the lock and runs the method
- * as an {@link io.dlock.internal.aop.LockedInvocation}. It stores its last failure in the
+ * as a {@link io.dlock.internal.aop.LockedInvocation}. It stores its last failure in the
  * format of a {@link io.dlock.internal.job.JobExecution}.
  * </ol>
  */
