@@ -307,7 +307,7 @@ class MasterSwitchTests extends RedisTestSupport {
 		client.releaseWithRetention("kept", 3, LONG_TTL);
 		this.promoted.cli("CONFIG", "SET", "maxmemory", "1");
 		announceFailover(0, 1, 2);
-		awaitSwitch(client);
+		awaitReconnect(client); // Redis 8 rejects the subscription in this state.
 		assertThat(client.renew(held)).isEqualTo(new RenewResult.Renewed());
 		assertThat(client.describe("job").metadata().get("state")).endsWith("running");
 		assertThat(this.promoted.lock("kept")).startsWith("a:0 ");
@@ -463,8 +463,12 @@ class MasterSwitchTests extends RedisTestSupport {
 		}
 	}
 
-	private void awaitSwitch(StoreClient client) {
+	private static void awaitReconnect(StoreClient client) {
 		await().until(() -> client.listener().connections().stream().filter("connected"::equals).count() == 2);
+	}
+
+	private void awaitSwitch(StoreClient client) {
+		awaitReconnect(client);
 		assertThat(this.promoted.cli("PUBSUB", "CHANNELS")).contains("dlock:grants:" + client.id());
 	}
 
