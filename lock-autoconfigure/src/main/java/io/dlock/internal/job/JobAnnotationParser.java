@@ -78,9 +78,13 @@ public final class JobAnnotationParser implements LockAnnotationParser {
 			resolver.warnIfApplicationNameIsMissing(defaultId);
 			return defaultId;
 		}
-		// A primary bean, such as a test double, takes the name from the bean it
-		// replaces.
-		return isReplacedByPrimaryBean(method, bean, resolver.beanFactory()) ? defaultId : name;
+		// Startup must not fail because a test has added a primary bean as a double.
+		if (isReplacedByPrimaryBean(method, bean, resolver.beanFactory())) {
+			logger.warn("The job name '{}' applies only to the primary bean, so bean '{}' runs a separate job, '{}'."
+					+ " Remove that bean if the job must run only once", name, bean.stableName(), defaultId);
+			return defaultId;
+		}
+		return name;
 	}
 
 	private static boolean isReplacedByPrimaryBean(Method method, TargetBean bean,

@@ -350,9 +350,10 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	void primaryBeanTakesOverJobName() {
+	void primaryBeanTakesOverJobName(CapturedOutput output) {
 		assertThat(start(PrimaryDouble.class).bean(JobOperations.class).describe()).extracting(JobReport::name)
 			.containsExactly("once", "real.job");
+		assertThat(output).contains("The job name 'once' applies only to the primary bean", "bean 'real'");
 	}
 
 	private static JobReport status(TestApplication node) {
