@@ -65,7 +65,7 @@ public final class LockedSubscription<T> {
 	private final @Nullable CallContext blockingCaller = CallContext.current();
 
 	/** The subscriber's transaction, if any. */
-	private final @Nullable TransactionLeases transaction;
+	private final @Nullable ReactiveTransactionLeases transaction;
 
 	private LockedSubscription(FluxSink<T> sink, boolean stream, LockedWork.Factory<T> factory) {
 		this.sink = sink;

@@ -34,7 +34,7 @@ public final class SubscriberContext {
 	}
 
 	/** Returns the context for work that runs under the locks of a call. */
-	static Context forWork(ContextView subscriber, CallContext call, @Nullable TransactionLeases transaction,
+	static Context forWork(ContextView subscriber, CallContext call, @Nullable ReactiveTransactionLeases transaction,
 			CompletableFuture<?> ended) {
 		Context context = Context.of(subscriber).put(CallContext.class, call).put(WORK_ENDED, ended);
 		return (transaction != null) ? context.put(CALLER_TRANSACTION, transaction) : context;
@@ -50,13 +50,13 @@ public final class SubscriberContext {
 	}
 
 	/** Returns the subscriber's transaction, if any. Must be called on subscription. */
-	static @Nullable TransactionLeases transaction(ContextView context) {
-		return SPRING_TX_PRESENT ? TransactionLeases.of(context) : null;
+	static @Nullable ReactiveTransactionLeases transaction(ContextView context) {
+		return SPRING_TX_PRESENT ? ReactiveTransactionLeases.of(context) : null;
 	}
 
 	/** Lets a transaction that has begun inside the innermost call keep its locks. */
 	static void joinOwnTransaction(ContextView context, CallContext call) {
-		TransactionLeases transaction = transaction(context);
+		ReactiveTransactionLeases transaction = transaction(context);
 		if (transaction != null && transaction != context.<Object>getOrDefault(CALLER_TRANSACTION, null)) {
 			transaction.hold(call.allLeases());
 			CompletableFuture<?> ended = context.get(WORK_ENDED);

@@ -10,8 +10,8 @@
  * job.
  * <li>{@link io.dlock.internal.reactive.LockedSubscription} acquires the locks for one
  * subscriber, decides what a cancellation does, and releases them.
- * <li>{@link io.dlock.internal.reactive.TransactionLeases} keeps them until a reactive
- * transaction completes.
+ * <li>{@link io.dlock.internal.reactive.ReactiveTransactionLeases} keeps them until a
+ * reactive transaction completes.
  * </ol>
  */
 @NullMarked

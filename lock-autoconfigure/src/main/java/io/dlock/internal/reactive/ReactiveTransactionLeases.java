@@ -31,7 +31,7 @@ import org.springframework.transaction.reactive.TransactionSynchronizationManage
  * one finishes first, its synchronizations have not been restored yet. A transaction that
  * has been suspended therefore needs other ways to release its leases.
  */
-final class TransactionLeases implements TransactionSynchronization {
+final class ReactiveTransactionLeases implements TransactionSynchronization {
 
 	/** Modified under this object's monitor, which also guards the remaining fields. */
 	private final Map<String, Lease> leasesByKey = new ConcurrentHashMap<>();
@@ -47,7 +47,7 @@ final class TransactionLeases implements TransactionSynchronization {
 	 * Must be called on subscription, because a cancelled transaction may already have
 	 * completed when a lock is granted, and would never notify a late synchronization.
 	 */
-	static @Nullable TransactionLeases of(ContextView context) {
+	static @Nullable ReactiveTransactionLeases of(ContextView context) {
 		TransactionContext transaction = context.getOrDefault(TransactionContext.class, null);
 		if (transaction == null) {
 			return null;
@@ -58,11 +58,11 @@ final class TransactionLeases implements TransactionSynchronization {
 				return null;
 			}
 			for (TransactionSynchronization synchronization : manager.getSynchronizations()) {
-				if (synchronization instanceof TransactionLeases existing) {
+				if (synchronization instanceof ReactiveTransactionLeases existing) {
 					return existing;
 				}
 			}
-			TransactionLeases created = new TransactionLeases();
+			ReactiveTransactionLeases created = new ReactiveTransactionLeases();
 			manager.registerSynchronization(created);
 			return created;
 		}
