@@ -91,6 +91,9 @@ import org.jspecify.annotations.Nullable;
  * retries cannot fix is thrown immediately. If the application context is stopped or
  * closed, the methods throw {@link LockRegistryClosedException}.
  * <p>
+ * A caller whose wait times out first leaves the store's queue. If the store stops
+ * responding at that moment, the call returns up to {@code dlock.command-timeout} late.
+ * <p>
  * Implementations are thread-safe. Two locks are equal if they have the same key, belong
  * to the same registry, and are both exclusive, both read locks, or semaphores with the
  * same number of permits.

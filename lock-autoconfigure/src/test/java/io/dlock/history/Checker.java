@@ -306,17 +306,34 @@ public final class Checker {
 	private record Wait(String node, String key, Span span) {
 	}
 
-	/** A timed wait ends on time, unless its process is paused. */
+	/**
+	 * A timed wait ends on time, unless its process is paused. The waiter then leaves the
+	 * store's queue, so time during which the store is faulty does not count.
+	 */
 	private static Stream<Violation> timeouts(History history, Limits limits) {
 		return history.all(HistoryEntry.FailedAttempt.class)
 			.stream()
 			.filter((each) -> each.timeout() != Long.MAX_VALUE)
-			.filter((each) -> each.endedAt() - each.requestedAt() - each.timeout() > limits.slack())
+			.filter((each) -> overrun(each, history) > limits.slack())
 			.filter((each) -> history.all(HistoryEntry.Fault.class)
 				.stream()
 				.noneMatch((fault) -> fault.node().equals(each.node())
 						&& fault.span().touches(new Span(each.requestedAt(), each.endedAt()))))
 			.map((each) -> new Violation(Rule.TIMEOUTS, each + " took too long"));
+	}
+
+	private static long overrun(HistoryEntry.FailedAttempt attempt, History history) {
+		long deadline = attempt.requestedAt() + attempt.timeout();
+		if (attempt.endedAt() <= deadline) {
+			return 0;
+		}
+		long faulty = history.all(HistoryEntry.Fault.class)
+			.stream()
+			.filter((fault) -> fault.node().isEmpty())
+			.mapToLong((fault) -> Math.min(fault.endedAt(), attempt.endedAt()) - Math.max(fault.beganAt(), deadline))
+			.filter((overlap) -> overlap > 0)
+			.sum();
+		return attempt.endedAt() - deadline - faulty;
 	}
 
 	/**

@@ -61,6 +61,8 @@ class CheckerTests {
 					delay during a fault             | lease a 1 0 10 90 100; missed b 50 1700 INTERRUPTED; fault 110 500 |
 					delay long after a fault         | lease a 1 0 10 90 100; missed b 50 2100 INTERRUPTED; fault 110 500 | WAITING
 					200 ms wait ends late            | missed a 0 701 TIMED_OUT                           | TIMEOUTS
+					wait ends late during a fault    | missed a 0 701 TIMED_OUT; fault 190 700            |
+					wait ends late after a fault     | missed a 0 701 TIMED_OUT; fault 10 190             | TIMEOUTS
 					unavailable without a fault      | missed a 0 701 UNAVAILABLE                         | OUTAGE
 					leftover key                     | leftover 100                                       | LEFTOVERS
 					thread leak                      | threads a 0 20; threads a 100 30                   | RESOURCE_USE
