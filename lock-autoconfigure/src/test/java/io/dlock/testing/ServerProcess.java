@@ -116,7 +116,8 @@ final class ServerProcess implements ManagedServer {
 	@Override
 	public void kill() {
 		Process current = this.process;
-		if (current != null) {
+		// After the exit, onExit() would wait for any process that has reused the ID.
+		if (current != null && current.isAlive()) {
 			current.destroyForcibly().onExit().join();
 		}
 	}
