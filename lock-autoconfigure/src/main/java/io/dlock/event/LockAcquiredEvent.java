@@ -29,7 +29,7 @@ public final class LockAcquiredEvent extends LockEvent {
 	 * @param waitTime the time that it took to acquire the lock
 	 */
 	public LockAcquiredEvent(LockRegistry source, String key, LockKind kind, long fencingToken, Duration waitTime) {
-		super(source, key, kind, "fencingToken=" + fencingToken + ", waitTime=" + waitTime);
+		super(source, key, kind);
 		this.fencingToken = fencingToken;
 		this.waitTime = waitTime;
 	}
@@ -49,6 +49,11 @@ public final class LockAcquiredEvent extends LockEvent {
 	 */
 	public Duration getWaitTime() {
 		return this.waitTime;
+	}
+
+	@Override
+	String details() {
+		return "fencingToken=" + this.fencingToken + ", waitTime=" + this.waitTime;
 	}
 
 }

@@ -42,15 +42,11 @@ public abstract class LockEvent extends ApplicationEvent {
 	/** The ID of the publishing instance, retained because the source is transient. */
 	private final String instanceId;
 
-	/** The properties of the subclass, formatted for {@link #toString()}. */
-	private final String details;
-
-	LockEvent(LockRegistry source, String key, LockKind kind, String details) {
+	LockEvent(LockRegistry source, String key, LockKind kind) {
 		super(source);
 		this.key = key;
 		this.kind = kind;
 		this.instanceId = source.instanceId();
-		this.details = details;
 	}
 
 	/**
@@ -78,10 +74,13 @@ public abstract class LockEvent extends ApplicationEvent {
 		return this.instanceId;
 	}
 
+	/** Formats the fields of the subclass for {@link #toString()}. */
+	abstract String details();
+
 	@Override
 	public final String toString() {
 		return "%s[key=%s, kind=%s, %s, instanceId=%s]".formatted(getClass().getSimpleName(), this.key, this.kind,
-				this.details, this.instanceId);
+				details(), this.instanceId);
 	}
 
 }

@@ -32,7 +32,7 @@ public final class LockFailedEvent extends LockEvent {
 	 */
 	public LockFailedEvent(LockRegistry source, String key, LockKind kind, FailureReason reason,
 			@Nullable String holder) {
-		super(source, key, kind, "reason=" + reason + ", holder=" + holder);
+		super(source, key, kind);
 		this.reason = reason;
 		this.holder = holder;
 	}
@@ -52,6 +52,11 @@ public final class LockFailedEvent extends LockEvent {
 	 */
 	public @Nullable String getHolder() {
 		return this.holder;
+	}
+
+	@Override
+	String details() {
+		return "reason=" + this.reason + ", holder=" + this.holder;
 	}
 
 }

@@ -27,7 +27,7 @@ public final class LockListeningEvent extends LockEvent {
 	 * @param position the position in the queue, starting at 1
 	 */
 	public LockListeningEvent(LockRegistry source, String key, LockKind kind, String holder, int position) {
-		super(source, key, kind, "holder=" + holder + ", position=" + position);
+		super(source, key, kind);
 		this.holder = holder;
 		this.position = position;
 	}
@@ -50,6 +50,11 @@ public final class LockListeningEvent extends LockEvent {
 	 */
 	public int getPosition() {
 		return this.position;
+	}
+
+	@Override
+	String details() {
+		return "holder=" + this.holder + ", position=" + this.position;
 	}
 
 }

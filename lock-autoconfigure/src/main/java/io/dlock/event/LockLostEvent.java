@@ -42,7 +42,7 @@ public final class LockLostEvent extends LockEvent {
 	 */
 	public LockLostEvent(LockRegistry source, String key, LockKind kind, long fencingToken, LossReason reason,
 			Instant lostAt, boolean redelivered) {
-		super(source, key, kind, "fencingToken=" + fencingToken + ", reason=" + reason + ", lostAt=" + lostAt);
+		super(source, key, kind);
 		this.fencingToken = fencingToken;
 		this.reason = reason;
 		this.lostAt = lostAt;
@@ -85,6 +85,11 @@ public final class LockLostEvent extends LockEvent {
 	 */
 	public boolean isRedelivered() {
 		return this.redelivered;
+	}
+
+	@Override
+	String details() {
+		return "fencingToken=" + this.fencingToken + ", reason=" + this.reason + ", lostAt=" + this.lostAt;
 	}
 
 }

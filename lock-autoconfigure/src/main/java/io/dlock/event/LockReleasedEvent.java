@@ -28,7 +28,7 @@ public final class LockReleasedEvent extends LockEvent {
 	 * @param holdTime the time for which the lock was held
 	 */
 	public LockReleasedEvent(LockRegistry source, String key, LockKind kind, long fencingToken, Duration holdTime) {
-		super(source, key, kind, "fencingToken=" + fencingToken + ", holdTime=" + holdTime);
+		super(source, key, kind);
 		this.fencingToken = fencingToken;
 		this.holdTime = holdTime;
 	}
@@ -48,6 +48,11 @@ public final class LockReleasedEvent extends LockEvent {
 	 */
 	public Duration getHoldTime() {
 		return this.holdTime;
+	}
+
+	@Override
+	String details() {
+		return "fencingToken=" + this.fencingToken + ", holdTime=" + this.holdTime;
 	}
 
 }
