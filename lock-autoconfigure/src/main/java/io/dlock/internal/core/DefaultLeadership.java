@@ -25,8 +25,11 @@ final class DefaultLeadership implements Leadership {
 	/** Makes the registry forget this leadership. */
 	private final Consumer<DefaultLeadership> onClose;
 
-	/** Guarded by {@code this}, which is never held while a command is sent. */
-	private @Nullable RegistrySession session;
+	/**
+	 * Identifies the current session. Guarded by {@code this}, which is never held while
+	 * a command is sent.
+	 */
+	private @Nullable ActiveLocks locks;
 
 	private volatile @Nullable Waiter waiter;
 
@@ -54,55 +57,54 @@ final class DefaultLeadership implements Leadership {
 		return (current != null && current.isValid() && !this.closed) ? Optional.of(current) : Optional.empty();
 	}
 
-	/** Joins the election in the given session, unless it has already done so. */
-	void start(RegistrySession session) {
+	/** Joins the election of a session, unless it has already done so. */
+	void start(ActiveLocks locks, EventPublisher events) {
 		synchronized (this) {
-			if (this.session == session) {
+			if (this.locks == locks) {
 				return;
 			}
-			this.session = session;
+			this.locks = locks;
 		}
-		campaign(session);
+		campaign(locks, events);
 	}
 
-	private void campaign(RegistrySession session) {
-		Waiter candidate = session.createWaiter(this.definition, Waiter.NO_TIMEOUT);
+	private void campaign(ActiveLocks locks, EventPublisher events) {
+		Waiter candidate = locks.createWaiter(this.definition, Waiter.NO_TIMEOUT);
 		synchronized (this) {
-			if (this.session != session || !isCandidate(session)) {
+			if (this.locks != locks || !isCandidate(locks)) {
 				return;
 			}
 			this.handle = null;
 			this.waiter = candidate;
 		}
-		CompletableFuture<?> unused = session.enqueue(candidate).awaitAsync((lease) -> {
+		CompletableFuture<?> unused = locks.enqueue(candidate).awaitAsync((lease) -> {
 			if (lease != null) { // Otherwise the candidate has withdrawn.
-				onElected(session, lease);
+				onElected(locks, events, lease);
 			}
 			return lease != null;
 		});
 		// A concurrent close() or drain() cannot withdraw a waiter before it is enqueued.
-		if (!isCandidate(session)) {
+		if (!isCandidate(locks)) {
 			withdraw();
 		}
 	}
 
-	private boolean isCandidate(RegistrySession session) {
-		return !this.closed && session.isRunning();
+	private boolean isCandidate(ActiveLocks locks) {
+		return !this.closed && locks.isRunning();
 	}
 
-	private void onElected(RegistrySession session, HeldLease lease) {
+	private void onElected(ActiveLocks locks, EventPublisher events, HeldLease lease) {
 		this.handle = new LeaseHandle(lease);
-		session.events()
-			.log(() -> logger.info("This instance became the leader for '{}' with token {}", key(),
-					lease.fencingToken()));
+		events.log(() -> logger.info("This instance became the leader for '{}' with token {}", key(),
+				lease.fencingToken()));
 		lease.afterEndPublished(() -> {
 			if (lease.isReleased()) { // A loss is logged by the lease.
 				logger.info("This instance resigned as the leader for '{}'", key());
 			}
 			lease.release(); // A revoked lease keeps the lock until it is released.
-			campaign(session);
+			campaign(locks, events);
 		});
-		if (!isCandidate(session)) {
+		if (!isCandidate(locks)) {
 			lease.release();
 		}
 	}

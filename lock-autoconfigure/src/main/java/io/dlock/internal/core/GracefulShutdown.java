@@ -9,9 +9,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One orderly shutdown of a {@link RegistrySession}, performed by the thread that creates
- * it. An interrupt ends the grace period but not the remaining steps, because locks would
- * stay taken, and is restored afterwards.
+ * One orderly shutdown of a session, performed by the thread that creates it. An
+ * interrupt ends the grace period but not the remaining steps, because locks would stay
+ * taken, and is restored afterwards.
  */
 final class GracefulShutdown {
 
@@ -19,7 +19,15 @@ final class GracefulShutdown {
 
 	private static final long POLL_INTERVAL_MILLIS = 2;
 
-	private final RegistrySession session;
+	private final ActiveLocks locks;
+
+	private final ReleaseRetrier releases;
+
+	private final OutageTracker outageTracker;
+
+	private final EventPublisher events;
+
+	private final String storeDescription;
 
 	private final Duration gracePeriod;
 
@@ -38,8 +46,13 @@ final class GracefulShutdown {
 	 * @param gracePeriod how long work may take before it loses its leases
 	 * @param timeout the limit for each step after the grace period
 	 */
-	GracefulShutdown(RegistrySession session, Duration gracePeriod, Duration timeout) {
-		this.session = session;
+	GracefulShutdown(ActiveLocks locks, ReleaseRetrier releases, OutageTracker outageTracker, EventPublisher events,
+			String storeDescription, Duration gracePeriod, Duration timeout) {
+		this.locks = locks;
+		this.releases = releases;
+		this.outageTracker = outageTracker;
+		this.events = events;
+		this.storeDescription = storeDescription;
 		this.gracePeriod = gracePeriod;
 		this.timeout = timeout;
 		this.interrupted = Thread.interrupted();
@@ -53,42 +66,43 @@ final class GracefulShutdown {
 	void finishWork() {
 		logWorkInProgress();
 		awaitWorkDuringGracePeriod();
-		this.session.cancelWaiters();
+		this.locks.cancelWaiters();
 		// A waiter may have been granted its lock just before it was cancelled.
 		awaitWorkDuringGracePeriod();
 		if (this.interrupted || System.nanoTime() - this.gracePeriodEnd >= 0) {
 			leasesInUse().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
 			await(this::isWorkFinished);
 		}
-		await(this.session.events()::isIdle);
-		this.session.limitWaits(Math.max(this.gracePeriod.toNanos(), this.timeout.toNanos()));
+		await(this.events::isIdle);
+		this.locks.limitWaits(Math.max(this.gracePeriod.toNanos(), this.timeout.toNanos()));
 		restoreInterrupt();
 	}
 
 	/**
 	 * Waits for the work in progress, ends all remaining leases, waits for the store and
 	 * the listeners, and closes the session.
+	 * @param closeSession the last step, which runs before an interrupt is restored
 	 */
-	void stop() {
+	void stop(Runnable closeSession) {
 		logWorkInProgress();
 		awaitWorkDuringGracePeriod();
-		this.session.rejectNewWaiters();
-		this.session.cancelWaiters();
+		this.locks.rejectNewWaiters();
+		this.locks.cancelWaiters();
 		// A waiter may have been granted its lock just before it was cancelled.
 		awaitWorkDuringGracePeriod();
-		this.session.leases().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
+		this.locks.leases().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
 		await(this::isWorkFinished);
-		await(this.session.releaseRetrier()::isIdle);
+		await(this.releases::isIdle);
 		awaitJobOutcomes();
-		if (this.session.releaseRetrier().hasPendingLeases()) {
+		if (this.releases.hasPendingLeases()) {
 			logger.warn("{} did not confirm the release of all locks. They will expire after their TTL",
-					this.session.storeDescription());
+					this.storeDescription);
 		}
-		await(this.session.events()::isIdle);
-		if (!this.session.events().isIdle()) {
+		await(this.events::isIdle);
+		if (!this.events.isIdle()) {
 			logger.warn("Lock event listeners did not finish within {} ms", this.timeout.toMillis());
 		}
-		this.session.close();
+		closeSession.run();
 		restoreInterrupt();
 	}
 
@@ -99,17 +113,15 @@ final class GracefulShutdown {
 	 * that succeeded.
 	 */
 	private void awaitJobOutcomes() {
-		ReleaseRetrier releases = this.session.releaseRetrier();
-		if (releases.hasPendingOutcomes() && !this.interrupted) {
+		if (this.releases.hasPendingOutcomes() && !this.interrupted) {
 			long now = System.nanoTime();
-			long limitNanos = Math.min(this.gracePeriodEnd - now,
-					this.session.outageTracker().maxReconnectTime().toNanos());
-			await(() -> !releases.hasPendingOutcomes(), now + limitNanos);
+			long limitNanos = Math.min(this.gracePeriodEnd - now, this.outageTracker.maxReconnectTime().toNanos());
+			await(() -> !this.releases.hasPendingOutcomes(), now + limitNanos);
 		}
-		if (releases.hasPendingOutcomes()) {
+		if (this.releases.hasPendingOutcomes()) {
 			logger.warn(
 					"{} did not confirm the outcome of a job before shutdown. Other instances may presume that the execution crashed, and retry it",
-					this.session.storeDescription());
+					this.storeDescription);
 		}
 	}
 
@@ -117,9 +129,9 @@ final class GracefulShutdown {
 	 * Returns the leases under which other threads may be working, except leaderships.
 	 */
 	private List<HeldLease> leasesInUse() {
-		return this.session.leases()
+		return this.locks.leases()
 			.stream()
-			.filter((lease) -> lease.definition().kind() != LockKind.LEADERSHIP && !this.session.isStartupLease(lease))
+			.filter((lease) -> lease.definition().kind() != LockKind.LEADERSHIP && !this.locks.isStartupLease(lease))
 			.filter((lease) -> lease.isUsedOutside(this.shutdownThreadId))
 			.toList();
 	}
@@ -129,12 +141,12 @@ final class GracefulShutdown {
 	}
 
 	private void logWorkInProgress() {
-		List<String> locks = leasesInUse().stream()
+		List<String> descriptions = leasesInUse().stream()
 			.map((lease) -> "'%s' (%s)".formatted(lease.key(), lease.acquiredBy()))
 			.toList();
-		if (!this.gracePeriod.isZero() && !locks.isEmpty()) {
+		if (!this.gracePeriod.isZero() && !descriptions.isEmpty()) {
 			logger.info("Graceful shutdown is waiting up to {} s for these locks to be released: {}",
-					this.gracePeriod.toSeconds(), locks);
+					this.gracePeriod.toSeconds(), descriptions);
 		}
 	}
 

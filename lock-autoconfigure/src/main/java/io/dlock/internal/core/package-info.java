@@ -48,7 +48,8 @@
  * store's side of each step is in {@link io.dlock.internal.store.StoredLock}, and for
  * Redis in {@code acquire.lua}, {@code renew.lua} and {@code release.lua}.
  * {@link DefaultLockRegistry} is the entry point, {@link RegistrySession} creates what
- * all keys share between start and stop, and {@link GracefulShutdown} ends a session.
+ * all keys share between start and stop, {@link ActiveLocks} keeps the state machines of
+ * a session, and {@link GracefulShutdown} ends it.
  * <p>
  * Points in time of type {@code long} are readings of {@link Timer#nanoTime()}. They may
  * overflow and are compared by subtraction.

@@ -63,7 +63,7 @@ class HandoverAndLossTests {
 		}
 		else {
 			HeldLease held = ((LeaseHandle) this.lease.join()).lease();
-			this.fixture.registry.session("a").stateMachine("a", null).invalidate(held, reason, "a test");
+			this.fixture.registry.session("a").locks().stateMachine("a", null).invalidate(held, reason, "a test");
 		}
 		assertThat(this.fixture.events).contains("lost a 100 " + reason);
 		assertThat(this.fixture.store.isIdle()).isTrue();

@@ -82,7 +82,7 @@ final class RegistryFixture {
 	}
 
 	int keysInUse() {
-		return this.registry.session("any").stateMachineCount();
+		return this.registry.session("any").locks().stateMachineCount();
 	}
 
 	StubLockStore.Acquire nextAcquire() {

@@ -22,11 +22,14 @@ class ReleaseRetrierTests {
 
 	private final StubLockStore store = new StubLockStore();
 
-	private final ReleaseRetrier retrier = new RegistrySession(new StoreClient(this.store, "me"),
-			RegistryFixture.SETTINGS, this.time,
+	private final StoreClient client = new StoreClient(this.store, "me");
+
+	private final OutageTracker outageTracker = new OutageTracker(this.client, RegistryFixture.SETTINGS, this.time,
 			new EventPublisher(new RegistryFixture().registry, List.of(), new SameThreadExecutor(), this.time),
-			new ThreadLeases())
-		.releaseRetrier();
+			(probe) -> this.retrier.prepareRelease(probe).run());
+
+	private final ReleaseRetrier retrier = new ReleaseRetrier(this.client, this.outageTracker, this.time,
+			RegistryFixture.SETTINGS.ttl());
 
 	private final CompletableFuture<Void> attempted = new CompletableFuture<>();
 

@@ -65,7 +65,7 @@ final class SimulatedInstance {
 		if (waiting > 0 && this.simulation.chance(50)) {
 			steps.add(step("cancels", this::cancelOne));
 		}
-		if (!this.registry.session(KEY).leases().isEmpty()) {
+		if (!this.registry.session(KEY).locks().leases().isEmpty()) {
 			steps.add(step("releases", this::releaseOne));
 		}
 		offerNetwork(steps);
@@ -103,6 +103,7 @@ final class SimulatedInstance {
 	/** Sorted, because the order in the session depends on the random instance ID. */
 	private List<HeldLease> leases() {
 		return this.registry.session(KEY)
+			.locks()
 			.leases()
 			.stream()
 			.sorted(Comparator.comparingLong((lease) -> lease.grant().id().counter()))
@@ -131,6 +132,7 @@ final class SimulatedInstance {
 	/** Records which leases are valid. */
 	void recordLeases() {
 		this.registry.session(KEY)
+			.locks()
 			.leases()
 			.stream()
 			.filter((lease) -> !lease.hasEnded() && this.holdings.stream().noneMatch((each) -> each.lease == lease))
@@ -164,19 +166,20 @@ final class SimulatedInstance {
 	}
 
 	void recordLeftovers() {
-		if (this.registry.session(KEY).stateMachineCount() > 0 || !this.attempts.isEmpty()) {
-			this.simulation.record(new HistoryEntry.Unexpected(this.name, this.simulation.now(), "keys in use "
-					+ this.registry.session(KEY).stateMachineCount() + ", open attempts " + this.attempts.size()));
+		if (this.registry.session(KEY).locks().stateMachineCount() > 0 || !this.attempts.isEmpty()) {
+			this.simulation.record(new HistoryEntry.Unexpected(this.name, this.simulation.now(),
+					"keys in use " + this.registry.session(KEY).locks().stateMachineCount() + ", open attempts "
+							+ this.attempts.size()));
 		}
 	}
 
 	private void attempt(long waitNanos, Duration ttl) {
-		RegistrySession session = this.registry.session(KEY);
+		ActiveLocks locks = this.registry.session(KEY).locks();
 		LeaseDefinition definition = ((DefaultDistributedLock) this.registry.obtain(KEY, randomOptions().withTtl(ttl)))
 			.definition();
 		Attempt attempt = new Attempt(this.simulation.now());
 		this.attempts.add(attempt);
-		attempt.future = session.enqueue(session.createWaiter(definition, waitNanos)).awaitAsync((lease) -> lease);
+		attempt.future = locks.enqueue(locks.createWaiter(definition, waitNanos)).awaitAsync((lease) -> lease);
 		CompletableFuture<HeldLease> unused = attempt.future.whenComplete((lease, failure) -> {
 			this.attempts.remove(attempt);
 			if (lease != null) {
