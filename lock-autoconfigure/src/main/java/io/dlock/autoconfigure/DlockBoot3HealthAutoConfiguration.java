@@ -1,10 +1,10 @@
 package io.dlock.autoconfigure;
 
 import io.dlock.LockRegistry;
+import io.dlock.internal.actuate.Boot3HealthInterceptor;
 import io.dlock.internal.actuate.LockHealth;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.lifecycle.RegistryLifecycle;
-import org.aopalliance.intercept.MethodInterceptor;
 
 import org.springframework.aop.framework.ProxyFactoryBean;
 import org.springframework.beans.factory.ObjectProvider;
@@ -15,41 +15,30 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnExpression;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Conditional;
-import org.springframework.expression.Expression;
-import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.util.ClassUtils;
 
 /**
  * Auto-configuration for the {@code dlock} health indicator on Spring Boot 3. dlock is
- * compiled against Spring Boot 4, which moved the health API, so the indicator is a proxy
- * that builds its result reflectively.
+ * compiled against Spring Boot 4, which moved the health API, so the indicator is a
+ * proxy.
  *
  * @since 0.1.0
  */
 @AutoConfiguration(after = DlockAutoConfiguration.class)
-@ConditionalOnClass(name = DlockBoot3HealthAutoConfiguration.HEALTH_PACKAGE + "HealthIndicator")
+@ConditionalOnClass(name = DlockBoot3HealthAutoConfiguration.HEALTH_INDICATOR)
 @ConditionalOnExpression("${management.health.dlock.enabled:${management.health.defaults.enabled:true}}")
 @ConditionalOnBean(DefaultLockRegistry.class)
 @Conditional(OnDlockEnabledCondition.class)
 public final class DlockBoot3HealthAutoConfiguration {
 
-	static final String HEALTH_PACKAGE = "org.springframework.boot.actuate.health.";
-
-	private static final Expression HEALTH_FACTORY = new SpelExpressionParser()
-		.parseExpression("T(" + HEALTH_PACKAGE + "Health).status(status()).withDetails(details()).build()");
+	static final String HEALTH_INDICATOR = "org.springframework.boot.actuate.health.HealthIndicator";
 
 	@Bean
 	@ConditionalOnMissingBean(name = "dlockHealthIndicator")
 	ProxyFactoryBean dlockHealthIndicator(ObjectProvider<LockRegistry> registry) {
 		ProxyFactoryBean indicator = new ProxyFactoryBean();
-		indicator.setInterfaces(ClassUtils.resolveClassName(HEALTH_PACKAGE + "HealthIndicator", null));
-		indicator.addAdvice((MethodInterceptor) (invocation) -> {
-			LockHealth health = LockHealth.of(RegistryLifecycle.findDefault(registry));
-			// The method is either health() or getHealth(boolean includeDetails).
-			Object[] arguments = invocation.getArguments();
-			boolean includeDetails = arguments.length == 0 || Boolean.TRUE.equals(arguments[0]);
-			return HEALTH_FACTORY.getValue(includeDetails ? health : health.withoutDetails());
-		});
+		indicator.setInterfaces(ClassUtils.resolveClassName(HEALTH_INDICATOR, null));
+		indicator.addAdvice(new Boot3HealthInterceptor(() -> LockHealth.of(RegistryLifecycle.findDefault(registry))));
 		return indicator;
 	}
 

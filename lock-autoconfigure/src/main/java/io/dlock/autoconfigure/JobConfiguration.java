@@ -1,8 +1,6 @@
 package io.dlock.autoconfigure;
 
-import java.time.Duration;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 
 import io.dlock.LockRegistry;
 import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
@@ -18,6 +16,7 @@ import io.dlock.internal.job.JobPoller;
 import io.dlock.internal.job.JobSchedulingConfigurer;
 import io.dlock.internal.job.ScheduledInvocationPostProcessor;
 import io.dlock.internal.lifecycle.ApplicationBeans;
+import io.dlock.internal.lifecycle.BackgroundWorkStarter;
 import io.dlock.internal.lifecycle.RegistryLifecycle;
 import io.dlock.internal.reactive.ReactorAdvice;
 import io.dlock.internal.worker.WorkerAnnotationParser;
@@ -30,11 +29,7 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.boot.context.event.ApplicationReadyEvent;
-import org.springframework.boot.context.event.ApplicationStartedEvent;
-import org.springframework.boot.context.event.SpringApplicationEvent;
 import org.springframework.context.ApplicationContext;
-import org.springframework.context.ApplicationListener;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Role;
@@ -47,9 +42,6 @@ import org.springframework.scheduling.annotation.SchedulingConfigurer;
  */
 @Configuration(proxyBeanMethods = false)
 class JobConfiguration {
-
-	/** Maximum time to wait for application runners before job polling starts. */
-	private static final Duration RUNNER_TIMEOUT = Duration.ofSeconds(30);
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
@@ -156,28 +148,11 @@ class JobConfiguration {
 				() -> RegistryLifecycle.unwrap(context.getBean(LockRegistry.class)));
 	}
 
-	/**
-	 * Starts job polling and workers once the application is ready. Events from child
-	 * contexts are ignored.
-	 */
 	@Bean
-	ApplicationListener<SpringApplicationEvent> dlockJobStarter(ApplicationContext context, DlockProperties properties,
+	BackgroundWorkStarter dlockBackgroundWorkStarter(ApplicationContext context, DlockProperties properties,
 			JobPoller poller, WorkerSupervisor workers) {
-		return (event) -> {
-			if (event instanceof ApplicationStartedEvent started && started.getApplicationContext() == context) {
-				poller.startWithin(RUNNER_TIMEOUT,
-						() -> Stream
-							.concat(properties.leaderElection().keys().stream(),
-									workers.activeByName().keySet().stream())
-							.toList());
-			}
-			if (event instanceof ApplicationReadyEvent ready && ready.getApplicationContext() == context) {
-				poller.start();
-				if (properties.workers().enabled()) {
-					workers.onApplicationReady();
-				}
-			}
-		};
+		return new BackgroundWorkStarter(context, poller, workers, properties.workers().enabled(),
+				properties.leaderElection().keys());
 	}
 
 }

@@ -15,7 +15,6 @@ import io.lettuce.core.ClientOptions.DisconnectedBehavior;
 import io.lettuce.core.ClientOptions.ReauthenticateBehavior;
 import io.lettuce.core.SocketOptions;
 import io.lettuce.core.SocketOptions.KeepAliveOptions;
-import io.lettuce.core.SslOptions;
 import io.lettuce.core.TimeoutOptions;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
@@ -125,7 +124,7 @@ class RedisConnectionConfiguration {
 		if (inherited.isUseSsl()) {
 			client.useSsl().verifyPeer(inherited.getVerifyMode());
 		}
-		return create(() -> settings(ConnectionFactories.target(application)), client,
+		return create(() -> ConnectionFactories.settings(ConnectionFactories.target(application)), client,
 				inherited.getClientOptions().orElseGet(ClientOptions::create), properties);
 	}
 
@@ -148,22 +147,10 @@ class RedisConnectionConfiguration {
 				client.commandTimeout(properties.connectTimeout()).build());
 	}
 
-	/**
-	 * Returns the settings of a factory. An application can replace the options of a
-	 * running client, for example when an SSL bundle is reloaded.
-	 */
-	private static Settings settings(LettuceConnectionFactory factory) {
-		LettuceClientConfiguration client = factory.getClientConfiguration();
-		ClientOptions options = factory.isRunning() ? factory.getRequiredNativeClient().getOptions()
-				: client.getClientOptions().orElseGet(ClientOptions::create);
-		return new Settings(ConnectionFactories.configuration(factory),
-				client.isUseSsl() ? options.getSslOptions() : null,
-				client.getRedisCredentialsProviderFactory().orElse(null));
-	}
-
 	private static Settings settings(DlockConnectionDetails details) {
 		SslBundle bundle = details.getSslBundle();
-		return new Settings(details.getRedisConfiguration(), (bundle != null) ? sslOptions(bundle) : null,
+		return new Settings(details.getRedisConfiguration(),
+				(bundle != null) ? ConnectionFactories.sslOptions(bundle) : null,
 				details.getCredentialsProviderFactory());
 	}
 
@@ -187,21 +174,6 @@ class RedisConnectionConfiguration {
 			// Only the customized binding can read these properties.
 			return () -> settings(new PropertiesDlockConnectionDetails(bean, bundles));
 		}
-	}
-
-	private static SslOptions sslOptions(SslBundle bundle) {
-		SslOptions.Builder ssl = SslOptions.builder()
-			.keyManager(bundle.getManagers().getKeyManagerFactory())
-			.trustManager(bundle.getManagers().getTrustManagerFactory());
-		String[] ciphers = bundle.getOptions().getCiphers();
-		if (ciphers != null) {
-			ssl.cipherSuites(ciphers);
-		}
-		String[] protocols = bundle.getOptions().getEnabledProtocols();
-		if (protocols != null) {
-			ssl.protocols(protocols);
-		}
-		return ssl.build();
 	}
 
 	/** Overrides the client options that dlock's correctness depends on. */

@@ -2,13 +2,18 @@ package io.dlock.internal.store.redis;
 
 import java.util.Objects;
 
+import io.dlock.internal.store.redis.RotatingCredentials.Settings;
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.SslOptions;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.scope.ScopedObject;
 import org.springframework.beans.DirectFieldAccessor;
+import org.springframework.boot.ssl.SslBundle;
 import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 /**
@@ -28,6 +33,34 @@ public final class ConnectionFactories {
 	/** Unwraps a scoped proxy, whose fields are not initialized. */
 	public static LettuceConnectionFactory target(LettuceConnectionFactory factory) {
 		return (factory instanceof ScopedObject scoped) ? (LettuceConnectionFactory) scoped.getTargetObject() : factory;
+	}
+
+	/**
+	 * Returns the settings of a factory. An application can replace the options of a
+	 * running client, for example when an SSL bundle is reloaded.
+	 */
+	public static Settings settings(LettuceConnectionFactory factory) {
+		LettuceClientConfiguration client = factory.getClientConfiguration();
+		ClientOptions options = factory.isRunning() ? factory.getRequiredNativeClient().getOptions()
+				: client.getClientOptions().orElseGet(ClientOptions::create);
+		return new Settings(configuration(factory), client.isUseSsl() ? options.getSslOptions() : null,
+				client.getRedisCredentialsProviderFactory().orElse(null));
+	}
+
+	/** Converts an SSL bundle to the options of a Lettuce client. */
+	public static SslOptions sslOptions(SslBundle bundle) {
+		SslOptions.Builder ssl = SslOptions.builder()
+			.keyManager(bundle.getManagers().getKeyManagerFactory())
+			.trustManager(bundle.getManagers().getTrustManagerFactory());
+		String[] ciphers = bundle.getOptions().getCiphers();
+		if (ciphers != null) {
+			ssl.cipherSuites(ciphers);
+		}
+		String[] protocols = bundle.getOptions().getEnabledProtocols();
+		if (protocols != null) {
+			ssl.protocols(protocols);
+		}
+		return ssl.build();
 	}
 
 	/**

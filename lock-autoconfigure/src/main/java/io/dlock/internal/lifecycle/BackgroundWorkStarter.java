@@ -1,0 +1,49 @@
+package io.dlock.internal.lifecycle;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
+
+import io.dlock.internal.job.JobPoller;
+import io.dlock.internal.worker.WorkerSupervisor;
+
+import org.springframework.boot.context.event.ApplicationReadyEvent;
+import org.springframework.boot.context.event.ApplicationStartedEvent;
+import org.springframework.boot.context.event.SpringApplicationEvent;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationListener;
+
+/**
+ * Starts job polling and workers once the application is ready. Events from child
+ * contexts are ignored.
+ *
+ * @param context the context that contains the jobs and workers
+ * @param poller the poller of the jobs
+ * @param workers the supervisor of the workers
+ * @param workersEnabled whether workers run on this instance
+ * @param electionKeys the keys of the configured leader elections, for a warning
+ */
+public record BackgroundWorkStarter(ApplicationContext context, JobPoller poller, WorkerSupervisor workers,
+		boolean workersEnabled, List<String> electionKeys) implements ApplicationListener<SpringApplicationEvent> {
+
+	/** Maximum time to wait for application runners before job polling starts. */
+	private static final Duration RUNNER_TIMEOUT = Duration.ofSeconds(30);
+
+	@Override
+	public void onApplicationEvent(SpringApplicationEvent event) {
+		if (event instanceof ApplicationStartedEvent started && started.getApplicationContext() == this.context) {
+			this.poller.startWithin(RUNNER_TIMEOUT, this::waitingForRunners);
+		}
+		if (event instanceof ApplicationReadyEvent ready && ready.getApplicationContext() == this.context) {
+			this.poller.start();
+			if (this.workersEnabled) {
+				this.workers.onApplicationReady();
+			}
+		}
+	}
+
+	private List<String> waitingForRunners() {
+		return Stream.concat(this.electionKeys.stream(), this.workers.activeByName().keySet().stream()).toList();
+	}
+
+}
