@@ -8,7 +8,7 @@ import java.util.Objects;
 import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockProperties.Store;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.core.TransactionBinding;
 import io.dlock.internal.diagnostics.PropertyNameValidator;
 import io.dlock.internal.diagnostics.StartupHints;
@@ -64,10 +64,10 @@ import org.springframework.util.StringUtils;
  * @since 0.1.0
  */
 @AutoConfiguration
-// Last, because JobConfiguration must see the final scheduler.
+// Last, because LockAnnotationConfiguration must see the final scheduler.
 @AutoConfigureOrder(Ordered.LOWEST_PRECEDENCE)
 @EnableConfigurationProperties(DlockProperties.class)
-@Import({ DlockAutoConfiguration.StoreSelector.class, JobConfiguration.class, TransactionConfiguration.class,
+@Import({ DlockAutoConfiguration.StoreSelector.class, LockAnnotationConfiguration.class, TransactionConfiguration.class,
 		FenceConfiguration.class })
 @Conditional(OnDlockEnabledCondition.class)
 public final class DlockAutoConfiguration {
@@ -94,7 +94,7 @@ public final class DlockAutoConfiguration {
 	@Bean(RegistryLifecycle.REGISTRY)
 	@ConditionalOnMissingBean(LockRegistry.class)
 	DefaultLockRegistry dlockRegistry(ObjectProvider<InMemoryLocks> memory, ObjectProvider<LockStore> stores,
-			LeaseSettings settings, DlockProperties properties, ContextEventDispatcher events,
+			RegistrySettings settings, DlockProperties properties, ContextEventDispatcher events,
 			ObjectProvider<RegistryLifecycle> lifecycle, ConfigurableApplicationContext context) {
 		InMemoryLocks inMemory = memory.getIfAvailable();
 		DefaultLockRegistry registry = (inMemory != null) ? (DefaultLockRegistry) inMemory.registry()
@@ -114,8 +114,8 @@ public final class DlockAutoConfiguration {
 	}
 
 	@Bean
-	LeaseSettings dlockLeaseSettings(DlockProperties properties, Environment environment) {
-		return new LeaseSettings(
+	RegistrySettings dlockRegistrySettings(DlockProperties properties, Environment environment) {
+		return new RegistrySettings(
 				Objects.requireNonNullElseGet(properties.instanceId(), () -> defaultInstanceId(environment)),
 				properties.ttl(), properties.commandTimeout());
 	}
@@ -221,7 +221,7 @@ public final class DlockAutoConfiguration {
 
 		@Bean
 		@ConditionalOnMissingBean
-		InMemoryLocks dlockInMemoryLocks(LeaseSettings settings, DlockProperties properties,
+		InMemoryLocks dlockInMemoryLocks(RegistrySettings settings, DlockProperties properties,
 				ContextEventDispatcher events) {
 			properties.checkStore(Store.MEMORY);
 			logger.warn("dlock.store is memory: other processes do not see the locks. Do not use it in production");

@@ -266,7 +266,7 @@ class DlockAutoConfigurationTests {
 			.run((context) -> assertThat(context.getBeanProvider(SchedulingConfigurer.class).orderedStream().toList())
 				.hasSize(3)
 				.satisfies((first) -> assertThat(first).isInstanceOf(JobSchedulingConfigurer.class), atIndex(0))
-				.satisfies((last) -> assertThat(last.toString()).contains("JobConfiguration"), atIndex(2)));
+				.satisfies((last) -> assertThat(last.toString()).contains("LockAnnotationConfiguration"), atIndex(2)));
 	}
 
 	/**

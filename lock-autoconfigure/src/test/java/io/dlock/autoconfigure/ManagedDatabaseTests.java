@@ -16,7 +16,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import com.zaxxer.hikari.HikariDataSource;
 import com.zaxxer.hikari.util.Credentials;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.store.jdbc.JdbcLockStore;
 import io.dlock.internal.store.jdbc.JdbcStoreFixture;
 import io.dlock.internal.store.jdbc.UnpooledDataSource;
@@ -57,7 +57,7 @@ class ManagedDatabaseTests {
 	private void startLocks(HikariDataSource pool) {
 		this.locks = new DefaultLockRegistry(
 				new JdbcLockStore(JdbcStoreFixture.settings(new UnpooledDataSource(pool), Duration.ofMillis(500))),
-				new LeaseSettings("shop", Duration.ofSeconds(30), Duration.ofSeconds(1)), List.of());
+				new RegistrySettings("shop", Duration.ofSeconds(30), Duration.ofSeconds(1)), List.of());
 		this.locks.start();
 		awaitLock();
 	}

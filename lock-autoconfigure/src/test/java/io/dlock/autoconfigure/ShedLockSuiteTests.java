@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.List;
 
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.store.redis.RedisStoreFixture;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.test.support.AbstractLockProviderIntegrationTest;
@@ -25,7 +25,7 @@ class ShedLockSuiteTests extends AbstractLockProviderIntegrationTest {
 	static final RedisStoreFixture REDIS = new RedisStoreFixture();
 
 	private final DefaultLockRegistry locks = new DefaultLockRegistry(REDIS.newStore(),
-			new LeaseSettings("shedlock", Duration.ofSeconds(10), Duration.ofSeconds(30)), List.of());
+			new RegistrySettings("shedlock", Duration.ofSeconds(10), Duration.ofSeconds(30)), List.of());
 
 	@BeforeEach
 	void start() {

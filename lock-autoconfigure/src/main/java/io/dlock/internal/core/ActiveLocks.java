@@ -158,7 +158,7 @@ final class ActiveLocks implements LockStateMachine.Owner {
 	void limitWaits(long limitNanos) {
 		if (!isClosed()) {
 			this.stateMachines.values().forEach((stateMachine) -> stateMachine.cancelWaitersOlderThan(limitNanos));
-			this.timer.schedule(LeaseSettings.RETRY_DELAY_NANOS, () -> limitWaits(limitNanos));
+			this.timer.schedule(RegistrySettings.RETRY_DELAY_NANOS, () -> limitWaits(limitNanos));
 		}
 	}
 

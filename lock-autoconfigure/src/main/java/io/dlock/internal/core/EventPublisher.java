@@ -97,7 +97,7 @@ final class EventPublisher implements Executor {
 		}
 		catch (OutOfMemoryError ex) {
 			logger.error("Failed to start a thread for lock event listeners. Retrying", ex);
-			this.timer.schedule(LeaseSettings.RETRY_DELAY_NANOS, () -> submit(task));
+			this.timer.schedule(RegistrySettings.RETRY_DELAY_NANOS, () -> submit(task));
 		}
 	}
 

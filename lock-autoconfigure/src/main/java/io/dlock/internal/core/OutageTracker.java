@@ -60,7 +60,7 @@ final class OutageTracker {
 
 	private final StoreClient store;
 
-	private final LeaseSettings settings;
+	private final RegistrySettings settings;
 
 	private final Timer timer;
 
@@ -83,7 +83,7 @@ final class OutageTracker {
 	 * Creates a tracker.
 	 * @param probeReleaser releases a probe lock once it has been granted
 	 */
-	OutageTracker(StoreClient store, LeaseSettings settings, Timer timer, EventPublisher events,
+	OutageTracker(StoreClient store, RegistrySettings settings, Timer timer, EventPublisher events,
 			Consumer<GrantId> probeReleaser) {
 		this.store = store;
 		this.settings = settings;
@@ -179,7 +179,7 @@ final class OutageTracker {
 				outage.onCredentialsDenied();
 			}
 			warnIfDue(server, outage);
-			this.timer.schedule(LeaseSettings.RETRY_DELAY_NANOS, () -> probe(server, outage, probeId, now));
+			this.timer.schedule(RegistrySettings.RETRY_DELAY_NANOS, () -> probe(server, outage, probeId, now));
 		});
 	}
 

@@ -120,9 +120,9 @@ final class ReleaseRetrier {
 	 */
 	private static long retryDelayNanos(ReleaseRequest request, long elapsedNanos) {
 		if (request.metadata() != null) {
-			return LeaseSettings.RETRY_DELAY_NANOS;
+			return RegistrySettings.RETRY_DELAY_NANOS;
 		}
-		return Math.max(LeaseSettings.RETRY_DELAY_NANOS, Math.min(elapsedNanos / 4, MAX_RETRY_DELAY_NANOS));
+		return Math.max(RegistrySettings.RETRY_DELAY_NANOS, Math.min(elapsedNanos / 4, MAX_RETRY_DELAY_NANOS));
 	}
 
 	/** Returns whether every release has been confirmed or abandoned. */

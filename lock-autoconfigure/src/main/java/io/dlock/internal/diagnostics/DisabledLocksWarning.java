@@ -53,7 +53,7 @@ class DisabledLocksWarning implements ApplicationListener<ContextRefreshedEvent>
 	private static boolean isDisabled(ConfigurableApplicationContext context) {
 		boolean mayBeDisabled = AotDetector.useGeneratedArtifacts()
 				|| !EnabledProperty.isEnabled(context.getEnvironment());
-		return mayBeDisabled && !context.containsBean("dlockLeaseSettings");
+		return mayBeDisabled && !context.containsBean("dlockRegistrySettings");
 	}
 
 }

@@ -49,7 +49,7 @@ public record ClaimedExecution(JobStateRepository repository, JobDefinition job,
 	 * Operators and coroutines have no call context that identifies the enclosing job.
 	 */
 	public void runAsPartOfJob(Runnable code) {
-		ScheduledInvocation.runWith(null, code);
+		TaskFiring.runWith(null, code);
 	}
 
 	/** Whether the application is shutting down, which may cause the job to fail. */

@@ -50,7 +50,7 @@ final class DirectCallLogger {
 	 */
 	private void logIfScheduledWithArguments(JobDefinition job) {
 		boolean mayRunTwice = job.hasParameters() && job.hasConstantKey() && job.minHold().isZero();
-		if (mayRunTwice && ScheduledInvocation.isActive() && this.loggedJobIds.add(job.id())) {
+		if (mayRunTwice && TaskFiring.isActive() && this.loggedJobIds.add(job.id())) {
 			logger
 				.warn("{} is called with arguments by a scheduled task, so every instance runs it whenever its lock is"
 						+ " free. To run it once per scheduled time, remove its parameters or annotate the scheduled method"

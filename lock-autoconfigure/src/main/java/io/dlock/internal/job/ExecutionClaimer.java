@@ -74,7 +74,7 @@ public final class ExecutionClaimer {
 		if (!this.repository.isSupported()) {
 			return Claim.DIRECT;
 		}
-		ScheduledInvocation scheduled = ScheduledInvocation.find(invocation);
+		TaskFiring scheduled = TaskFiring.find(invocation);
 		if (scheduled == null) {
 			this.directCallLogger.logIfSuspicious(job);
 			return Claim.DIRECT;
@@ -95,43 +95,43 @@ public final class ExecutionClaimer {
 	}
 
 	/**
-	 * Claims the execution that is due, if any, and completes the invocation's decision.
-	 * A failure is reported to the operator of a manual execution, and otherwise retried.
+	 * Claims the execution that is due, if any, and completes the firing's decision. A
+	 * failure is reported to the operator of a manual execution, and otherwise retried.
 	 */
-	Optional<ClaimedExecution> tryClaim(JobDefinition job, String key, ScheduledInvocation invocation) {
+	Optional<ClaimedExecution> tryClaim(JobDefinition job, String key, TaskFiring firing) {
 		try {
-			Optional<ClaimedExecution> execution = claimIfDue(job, key, invocation);
-			if (!invocation.isManual() && execution.isPresent() && this.uncheckedJobs.contains(job)) {
+			Optional<ClaimedExecution> execution = claimIfDue(job, key, firing);
+			if (!firing.isManual() && execution.isPresent() && this.uncheckedJobs.contains(job)) {
 				this.lateJobs.add(job);
 				this.uncheckedJobs.remove(job);
 			}
-			invocation.decision(job).complete(execution.isPresent());
+			firing.decision(job).complete(execution.isPresent());
 			return execution;
 		}
 		catch (RuntimeException ex) {
-			if (!invocation.isManual() && !(ex instanceof LockRegistryClosedException)) {
+			if (!firing.isManual() && !(ex instanceof LockRegistryClosedException)) {
 				if (ex instanceof LockStoreUnavailableException) {
 					this.uncheckedJobs.add(job);
 				}
 				logger.debug("Could not check whether {} is due. Retrying until the store responds", job, ex);
-				invocation.task().scheduleCheck(job, tolerance(invocation.task()));
+				firing.task().scheduleCheck(job, tolerance(firing.task()));
 			}
-			invocation.decision(job).completeExceptionally(ex);
+			firing.decision(job).completeExceptionally(ex);
 			return Optional.empty();
 		}
 	}
 
-	private Optional<ClaimedExecution> claimIfDue(JobDefinition job, String key, ScheduledInvocation invocation) {
+	private Optional<ClaimedExecution> claimIfDue(JobDefinition job, String key, TaskFiring firing) {
 		// Triggers still fire during shutdown. Leave the execution to another instance.
 		if (this.repository.registry().isStopping()) {
 			return Optional.empty();
 		}
 		StoredJobState state = this.repository.read(job, key);
 		long readAtNanos = System.nanoTime();
-		JobTask task = invocation.task();
+		JobTask task = firing.task();
 		// The store's clock, so all instances agree on what is due despite clock skew.
 		Instant now = state.now();
-		NextExecution next = invocation.isManual() ? ExecutionPlanner.manual(state.history(), now) : state.next(task);
+		NextExecution next = firing.isManual() ? ExecutionPlanner.manual(state.history(), now) : state.next(task);
 		if (next.equals(NextExecution.NEVER)) {
 			this.uncheckedJobs.remove(job);
 			logger.debug("{} is paused or has no further scheduled times", job);
@@ -148,7 +148,7 @@ public final class ExecutionClaimer {
 			}
 			return Optional.empty();
 		}
-		if (!invocation.isManual() && state.awaitsOutcome(task)) {
+		if (!firing.isManual() && state.awaitsOutcome(task)) {
 			logger.debug("{} may be due, but the outcome of its last execution has not been reported yet", job);
 			task.scheduleCheck(job, tolerance);
 			return Optional.empty();
@@ -160,15 +160,15 @@ public final class ExecutionClaimer {
 			task.scheduleCheck(job, (remaining.compareTo(tolerance) < 0) ? remaining : tolerance);
 			return Optional.empty();
 		}
-		return acquireAndRecord(state, key, invocation, next, readAtNanos);
+		return acquireAndRecord(state, key, firing, next, readAtNanos);
 	}
 
-	private Optional<ClaimedExecution> acquireAndRecord(StoredJobState state, String key,
-			ScheduledInvocation invocation, NextExecution next, long readAtNanos) {
+	private Optional<ClaimedExecution> acquireAndRecord(StoredJobState state, String key, TaskFiring firing,
+			NextExecution next, long readAtNanos) {
 		JobDefinition job = state.job();
-		JobTask task = invocation.task();
+		JobTask task = firing.task();
 		InternalRegistry registry = this.repository.registry();
-		String detail = invocation.isManual() ? "Started by " + invocation.user() : "";
+		String detail = firing.isManual() ? "Started by " + firing.user() : "";
 		// The compare-and-set: the proposed history carries the token that was read. If
 		// another instance has claimed an execution since then, the stored token is
 		// higher, and the store neither grants the lock nor writes the history.

@@ -106,7 +106,7 @@ final class JobTask implements SchedulingAwareRunnable {
 	/** Runs the task when its trigger fires. */
 	@Override
 	public void run() {
-		new ScheduledInvocation(this, null, this.delegate).run();
+		new TaskFiring(this, null, this.delegate).run();
 	}
 
 	Schedule schedule() {
@@ -173,7 +173,7 @@ final class JobTask implements SchedulingAwareRunnable {
 	/** Schedules a check of a job, replacing any pending check as outdated. */
 	void scheduleCheck(JobDefinition job, Duration delay) {
 		try {
-			ScheduledFuture<?> check = scheduleOnce(new ScheduledInvocation(this, null, invocationOf(job)), delay);
+			ScheduledFuture<?> check = scheduleOnce(new TaskFiring(this, null, invocationOf(job)), delay);
 			ScheduledFuture<?> previous = (check != null) ? this.checks.put(job.id(), check) : null;
 			if (previous != null) {
 				previous.cancel(false);
@@ -191,13 +191,13 @@ final class JobTask implements SchedulingAwareRunnable {
 	}
 
 	/**
-	 * Submits an additional invocation to the task's scheduler. Checks and manual
-	 * executions both take this path, so the scheduler's decorators and error handler
-	 * apply to them. A trigger is used because only its context exposes the clock of the
-	 * scheduler to which a routing scheduler delegates.
+	 * Submits an additional firing to the task's scheduler. Checks and manual executions
+	 * both take this path, so the scheduler's decorators and error handler apply to them.
+	 * A trigger is used because only its context exposes the clock of the scheduler to
+	 * which a routing scheduler delegates.
 	 */
-	private @Nullable ScheduledFuture<?> scheduleOnce(ScheduledInvocation invocation, Duration delay) {
-		return this.scheduler.schedule(invocation,
+	private @Nullable ScheduledFuture<?> scheduleOnce(TaskFiring firing, Duration delay) {
+		return this.scheduler.schedule(firing,
 				(context) -> (context.lastCompletion() == null) ? context.getClock().instant().plus(delay) : null);
 	}
 
@@ -226,7 +226,7 @@ final class JobTask implements SchedulingAwareRunnable {
 	 */
 	CompletableFuture<Boolean> startManually(JobDefinition job, String user) {
 		CompletableFuture<Boolean> started = new CompletableFuture<>();
-		ScheduledInvocation invocation = new ScheduledInvocation(this, user, () -> {
+		TaskFiring firing = new TaskFiring(this, user, () -> {
 			try {
 				invocationOf(job).run();
 			}
@@ -236,29 +236,29 @@ final class JobTask implements SchedulingAwareRunnable {
 				throw ex;
 			}
 		});
-		invocation.reportDecisionTo(job, started);
+		firing.reportDecisionTo(job, started);
 		// Decorators copy the context of the submitting thread. A new thread keeps the
 		// operator's security context and tenant out of the execution.
-		Thread thread = new Thread(null, () -> submitManualExecution(invocation, job), "dlock-manual-run", 0, false);
+		Thread thread = new Thread(null, () -> submitManualExecution(firing, job), "dlock-manual-run", 0, false);
 		thread.setDaemon(true);
 		thread.start();
 		return started;
 	}
 
 	/** Withdraws a call that cannot start, so that it does not run unexpectedly later. */
-	private void submitManualExecution(ScheduledInvocation invocation, JobDefinition job) {
+	private void submitManualExecution(TaskFiring firing, JobDefinition job) {
 		try {
-			ScheduledFuture<?> unused = scheduleOnce(invocation, Duration.ZERO);
-			invocation.decision(job).get(MANUAL_START_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+			ScheduledFuture<?> unused = scheduleOnce(firing, Duration.ZERO);
+			firing.decision(job).get(MANUAL_START_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
 		}
 		catch (TimeoutException ex) {
 			String message = ("%s did not start within %d seconds, so the request was withdrawn. If all threads are"
 					+ " busy, increase spring.task.scheduling.pool.size or the size of the job's executor")
 				.formatted(job, MANUAL_START_TIMEOUT.toSeconds());
-			invocation.withdraw(job, new IllegalStateException(message));
+			firing.withdraw(job, new IllegalStateException(message));
 		}
 		catch (Throwable ex) {
-			invocation.withdraw(job, ex);
+			firing.withdraw(job, ex);
 		}
 	}
 

@@ -7,9 +7,9 @@
  * <li><strong>Trigger.</strong> Spring's scheduler runs a
  * {@link io.dlock.internal.job.JobTask}, in which
  * {@link io.dlock.internal.job.JobSchedulingConfigurer} has wrapped the application's
- * task. Its {@link io.dlock.internal.job.ScheduledInvocation} marks the call as
- * scheduled. Retries, {@link io.dlock.internal.job.JobPoller} and the manual executions
- * of {@link io.dlock.internal.job.JobOperations} start here too.
+ * task. Its {@link io.dlock.internal.job.TaskFiring} marks the call as scheduled.
+ * Retries, {@link io.dlock.internal.job.JobPoller} and the manual executions of
+ * {@link io.dlock.internal.job.JobOperations} start here too.
  * <li><strong>Claim.</strong> The call reaches
  * {@link io.dlock.internal.job.JobInterceptor}, where
  * {@link io.dlock.internal.job.ExecutionClaimer} claims the execution that is due.

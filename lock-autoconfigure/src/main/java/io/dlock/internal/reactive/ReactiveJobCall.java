@@ -31,8 +31,7 @@ import org.springframework.util.ReflectionUtils;
  * for each trigger, so the subscribing thread determines whether a call is scheduled. A
  * call that is skipped completes empty.
  */
-record ReactiveJobCall(JobInterceptor interceptor, JobDefinition job, MethodInvocation invocation,
-		ReactiveInvocation call) {
+record ReactiveJobCall(JobInterceptor interceptor, JobDefinition job, MethodInvocation invocation, ReactiveCall call) {
 
 	private static final Logger logger = LoggerFactory.getLogger(ReactiveJobCall.class);
 
@@ -44,7 +43,7 @@ record ReactiveJobCall(JobInterceptor interceptor, JobDefinition job, MethodInvo
 		Object result = KotlinDetector.isSuspendingFunction(method)
 				? CoroutinesUtils.invokeSuspendingFunction(method, bean, new Object[1])
 				: ReflectionUtils.invokeMethod(method, bean);
-		subscribeInBackground(job, Flux.from(ReactiveInvocation.adapterFor(job.method()).toPublisher(result)));
+		subscribeInBackground(job, Flux.from(ReactiveCall.adapterFor(job.method()).toPublisher(result)));
 	}
 
 	private static void subscribeInBackground(JobDefinition job, Flux<Object> execution) {

@@ -23,7 +23,7 @@ public final class ReactorAdvice implements ReactiveAdvice, ReactiveJobAdvice {
 
 	@Override
 	public Object lock(WithLockInterceptor interceptor, WithLockAttribute attribute, MethodInvocation invocation) {
-		ReactiveInvocation call = new ReactiveInvocation(invocation);
+		ReactiveCall call = new ReactiveCall(invocation);
 		return call.toReturnValue(Flux.defer(() -> {
 			List<String> keys = attribute.resolveKeys(invocation.getArguments());
 			List<DistributedLock> locks = interceptor.obtainLocks(attribute, keys);
@@ -34,20 +34,20 @@ public final class ReactorAdvice implements ReactiveAdvice, ReactiveJobAdvice {
 
 	@Override
 	public @Nullable Object joinTransaction(MethodInvocation invocation) throws Throwable {
-		return new ReactiveInvocation(invocation).joinTransaction();
+		return new ReactiveCall(invocation).joinTransaction();
 	}
 
 	@Override
 	public Object proceedIfPermitted(MethodInvocation invocation, MethodInterceptor check,
 			Predicate<Throwable> permitted) {
-		ReactiveInvocation call = new ReactiveInvocation(invocation);
+		ReactiveCall call = new ReactiveCall(invocation);
 		return call
 			.toReturnValue(Flux.defer(() -> call.apply(check)).onErrorResume(permitted, (signal) -> call.proceed()));
 	}
 
 	@Override
 	public Object run(JobInterceptor interceptor, JobDefinition job, MethodInvocation invocation) {
-		ReactiveInvocation call = new ReactiveInvocation(invocation);
+		ReactiveCall call = new ReactiveCall(invocation);
 		return call.toReturnValue(new ReactiveJobCall(interceptor, job, invocation, call).toFlux());
 	}
 

@@ -14,7 +14,7 @@ import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.CallContext.JobAttempt;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.core.RegistrySettings;
 
 /**
  * A {@link DefaultLockRegistry} on an in-memory store, with controls for the clock, the
@@ -25,7 +25,7 @@ public final class InMemoryLocks implements AutoCloseable {
 
 	private static final Duration STOP_TIMEOUT = Duration.ofSeconds(2);
 
-	private final LeaseSettings settings;
+	private final RegistrySettings settings;
 
 	private final AdjustableTimer timer = new AdjustableTimer((key) -> this.otherInstance.holds(key));
 
@@ -43,12 +43,12 @@ public final class InMemoryLocks implements AutoCloseable {
 
 	/** Creates and starts a registry with the default settings and a listener. */
 	public InMemoryLocks(Consumer<LockEvent> listener) {
-		this(new LeaseSettings("test", Duration.ofSeconds(10), Duration.ofSeconds(2)), List.of(listener));
+		this(new RegistrySettings("test", Duration.ofSeconds(10), Duration.ofSeconds(2)), List.of(listener));
 		this.registry.start();
 	}
 
 	/** Creates a registry that the application context will start. */
-	public InMemoryLocks(LeaseSettings settings, List<Consumer<LockEvent>> listeners) {
+	public InMemoryLocks(RegistrySettings settings, List<Consumer<LockEvent>> listeners) {
 		this.settings = settings;
 		this.registry = new DefaultLockRegistry(this.store, settings, listeners, () -> this.timer);
 	}

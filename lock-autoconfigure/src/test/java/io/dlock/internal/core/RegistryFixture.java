@@ -28,7 +28,7 @@ final class RegistryFixture {
 	/** The safety margin between the local expiry of a lease and its TTL. */
 	static final Duration MARGIN = Duration.ofSeconds(1);
 
-	static final LeaseSettings SETTINGS = new LeaseSettings("bench", TTL, Duration.ofSeconds(2));
+	static final RegistrySettings SETTINGS = new RegistrySettings("bench", TTL, Duration.ofSeconds(2));
 
 	final ManualTimer time = new ManualTimer();
 

@@ -43,7 +43,7 @@ final class SimulatedInstance {
 		this.network = new SimulatedNetwork(storeBug ? bug.applyTo(memory) : memory,
 				simulation.conditions().notifies());
 		LockStore recording = new RecordingStore(this.network, name, simulation::now, simulation::record);
-		LeaseSettings settings = new LeaseSettings(name, Simulation.TTL, Duration.ofSeconds(2));
+		RegistrySettings settings = new RegistrySettings(name, Simulation.TTL, Duration.ofSeconds(2));
 		this.registry = new DefaultLockRegistry((bug != null && !storeBug) ? bug.applyTo(recording) : recording,
 				settings, List.of(new RecordingListener(name, simulation::now, simulation::record)), simulation::time,
 				SameThreadExecutor::new);

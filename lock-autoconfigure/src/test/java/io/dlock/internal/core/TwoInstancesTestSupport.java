@@ -63,8 +63,8 @@ abstract class TwoInstancesTestSupport {
 		}
 	}
 
-	private static LeaseSettings settings(String instance) {
-		return new LeaseSettings(instance, Duration.ofSeconds(10), Duration.ofSeconds(2));
+	private static RegistrySettings settings(String instance) {
+		return new RegistrySettings(instance, Duration.ofSeconds(10), Duration.ofSeconds(2));
 	}
 
 	@AfterEach

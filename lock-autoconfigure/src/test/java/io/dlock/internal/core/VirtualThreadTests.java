@@ -148,7 +148,7 @@ class VirtualThreadTests {
 	}
 
 	private static DefaultLockRegistry registry(String name, InMemoryLockStore store) {
-		return new DefaultLockRegistry(store, new LeaseSettings(name, Duration.ofSeconds(10), Duration.ofSeconds(2)),
+		return new DefaultLockRegistry(store, new RegistrySettings(name, Duration.ofSeconds(10), Duration.ofSeconds(2)),
 				List.of());
 	}
 

@@ -11,7 +11,7 @@ import java.util.concurrent.CompletionException;
 import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.SchemaScripts;
@@ -50,7 +50,7 @@ class JdbcFenceTests {
 
 	private DefaultLockRegistry registry(String name) {
 		return new DefaultLockRegistry(this.store.forAnotherInstance(),
-				new LeaseSettings(name, Duration.ofSeconds(10), Duration.ofSeconds(2)), List.of());
+				new RegistrySettings(name, Duration.ofSeconds(10), Duration.ofSeconds(2)), List.of());
 	}
 
 	@BeforeEach

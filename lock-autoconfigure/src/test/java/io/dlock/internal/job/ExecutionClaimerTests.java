@@ -21,7 +21,7 @@ import io.dlock.LockOptions;
 import io.dlock.annotation.MisfirePolicy;
 import io.dlock.history.ForwardingStore;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.job.JobExecution.State;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.GrantId;
@@ -523,7 +523,7 @@ class ExecutionClaimerTests {
 		Instance(String name, LockStore store) {
 			super(store);
 			this.registry = new DefaultLockRegistry(this,
-					new LeaseSettings(name, Duration.ofSeconds(10), Duration.ofMillis(200)), List.of());
+					new RegistrySettings(name, Duration.ofSeconds(10), Duration.ofMillis(200)), List.of());
 			this.registry.start();
 			this.claimer = new ExecutionClaimer(() -> this.registry);
 		}
@@ -559,7 +559,7 @@ class ExecutionClaimerTests {
 		}
 
 		Optional<ClaimedExecution> claim(@Nullable String user) {
-			return this.claimer.tryClaim(this.job, "job", new ScheduledInvocation(task(), user, mock()));
+			return this.claimer.tryClaim(this.job, "job", new TaskFiring(task(), user, mock()));
 		}
 
 		@Override

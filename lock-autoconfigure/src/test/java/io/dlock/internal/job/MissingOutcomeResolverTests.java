@@ -12,8 +12,8 @@ import io.dlock.LockOptions;
 import io.dlock.annotation.MisfirePolicy;
 import io.dlock.history.ForwardingStore;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.LeaseSettings;
 import io.dlock.internal.core.ManualTimer;
+import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.job.JobExecution.State;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CommandNotSentException;
@@ -413,7 +413,7 @@ class MissingOutcomeResolverTests {
 			super(MissingOutcomeResolverTests.this.store.forAnotherInstance());
 			willReturn(KEY).given(this.job).key();
 			this.registry = new DefaultLockRegistry(this,
-					new LeaseSettings(name, Duration.ofSeconds(10), Duration.ofSeconds(2)), List.of(),
+					new RegistrySettings(name, Duration.ofSeconds(10), Duration.ofSeconds(2)), List.of(),
 					() -> MissingOutcomeResolverTests.this.time);
 			this.registry.start();
 			this.claimer = new ExecutionClaimer(() -> this.registry);
@@ -424,7 +424,7 @@ class MissingOutcomeResolverTests {
 		}
 
 		Optional<ClaimedExecution> claim(@Nullable String user) {
-			return this.claimer.tryClaim(this.job, KEY, new ScheduledInvocation(this.task, user, mock()));
+			return this.claimer.tryClaim(this.job, KEY, new TaskFiring(this.task, user, mock()));
 		}
 
 		StoredJobState poll() {

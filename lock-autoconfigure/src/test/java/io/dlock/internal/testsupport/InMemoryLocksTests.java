@@ -20,7 +20,7 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.context.CurrentJob;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.core.RegistrySettings;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -111,7 +111,7 @@ class InMemoryLocksTests {
 	@Test
 	void lockWhenStoreIsUnavailableFailsImmediately() {
 		Duration day = Duration.ofDays(1);
-		try (InMemoryLocks slow = new InMemoryLocks(new LeaseSettings("slow", day, day), List.of())) {
+		try (InMemoryLocks slow = new InMemoryLocks(new RegistrySettings("slow", day, day), List.of())) {
 			((DefaultLockRegistry) slow.registry()).start();
 			slow.setAvailable(false);
 			DistributedLock unavailable = slow.registry().obtain("a");

@@ -12,7 +12,7 @@ import javax.sql.DataSource;
 import com.zaxxer.hikari.HikariDataSource;
 import io.dlock.LockLostException;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.fence.JdbcFence;
 import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.store.memory.InMemoryLockStore;
@@ -83,7 +83,7 @@ class OverlappingHoldersTests {
 			this.random = new Random(number);
 			this.database = new JdbcTemplate(dataSource);
 			this.locks = new DefaultLockRegistry(OverlappingHoldersTests.this.store.forAnotherInstance(),
-					new LeaseSettings("bank" + number, Duration.ofSeconds(10), Duration.ofSeconds(2)), List.of());
+					new RegistrySettings("bank" + number, Duration.ofSeconds(10), Duration.ofSeconds(2)), List.of());
 			this.transactionManager = new JdbcTransactionManager(dataSource) {
 
 				@Override

@@ -10,7 +10,7 @@ import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.fence.JdbcFence;
 import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.store.memory.InMemoryLockStore;
@@ -203,7 +203,7 @@ class SharedLockTransactionTests {
 
 		Instance(String name) {
 			this.locks = new DefaultLockRegistry(SharedLockTransactionTests.this.store.forAnotherInstance(),
-					new LeaseSettings(name, Duration.ofMinutes(1), Duration.ofSeconds(2)), List.of());
+					new RegistrySettings(name, Duration.ofMinutes(1), Duration.ofSeconds(2)), List.of());
 			this.readLock = this.locks.obtainReadWriteLock("key").readLock();
 			this.writeLock = this.locks.obtainReadWriteLock("key").writeLock();
 			List<TransactionFence> fences = List.of(new TransactionFence(new JdbcFence("dlock_fence"), database));

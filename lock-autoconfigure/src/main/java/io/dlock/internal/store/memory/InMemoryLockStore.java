@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 public class InMemoryLockStore implements LockStore {
 
-	private final SharedLocks shared;
+	private final Storage storage;
 
 	/** The instance's listener, or {@code null} while the store is not started. */
 	private volatile @Nullable StoreListener listener;
@@ -36,33 +36,33 @@ public class InMemoryLockStore implements LockStore {
 	 * @param nanoClock a monotonic clock, such as {@link System#nanoTime}
 	 */
 	public InMemoryLockStore(LongSupplier nanoClock) {
-		this(new SharedLocks(nanoClock));
+		this(new Storage(nanoClock));
 	}
 
-	private InMemoryLockStore(SharedLocks shared) {
-		this.shared = shared;
+	private InMemoryLockStore(Storage storage) {
+		this.storage = storage;
 	}
 
 	/** Returns a store for another instance that competes for the same locks. */
 	public InMemoryLockStore forAnotherInstance() {
-		return new InMemoryLockStore(this.shared);
+		return new InMemoryLockStore(this.storage);
 	}
 
 	/** Deletes all locks, like a restart of Redis without persistence. */
 	public void clear() {
-		this.shared.clear();
+		this.storage.clear();
 	}
 
 	@Override
 	public void start(String instanceId, StoreListener listener) {
-		this.shared.listeners.put(instanceId, listener);
+		this.storage.listeners.put(instanceId, listener);
 		this.listener = listener;
 		listener.connected();
 	}
 
 	@Override
 	public void stop() {
-		this.shared.listeners.values().remove(this.listener);
+		this.storage.listeners.values().remove(this.listener);
 		this.listener = null;
 	}
 
@@ -101,7 +101,10 @@ public class InMemoryLockStore implements LockStore {
 	@Override
 	public CompletionStage<LockListing> listLocks(int limit) {
 		return execute(() -> {
-			List<LockStatus> held = this.shared.describeAll().stream().filter((lock) -> lock.holder() != null).toList();
+			List<LockStatus> held = this.storage.describeAll()
+				.stream()
+				.filter((lock) -> lock.holder() != null)
+				.toList();
 			return new LockListing(held.stream().limit(limit).toList(), held.size() <= limit);
 		});
 	}
@@ -112,7 +115,7 @@ public class InMemoryLockStore implements LockStore {
 	}
 
 	private <T> CompletionStage<T> apply(String key, BiFunction<StoredLock, Instant, T> command) {
-		return execute(() -> this.shared.apply(key, command));
+		return execute(() -> this.storage.apply(key, command));
 	}
 
 	/** Executes every command, so that subclasses can simulate failures in one place. */
@@ -127,7 +130,7 @@ public class InMemoryLockStore implements LockStore {
 	/**
 	 * The state that the stores of all competing instances share.
 	 */
-	private static final class SharedLocks {
+	private static final class Storage {
 
 		/** The listeners of the started stores, by instance ID. */
 		final Map<String, StoreListener> listeners = new ConcurrentHashMap<>();
@@ -142,7 +145,7 @@ public class InMemoryLockStore implements LockStore {
 		/** Guarded by {@code this}. */
 		private Instant origin = Instant.now();
 
-		SharedLocks(LongSupplier nanoClock) {
+		Storage(LongSupplier nanoClock) {
 			this.nanoClock = nanoClock;
 			this.originNanos = nanoClock.getAsLong();
 		}

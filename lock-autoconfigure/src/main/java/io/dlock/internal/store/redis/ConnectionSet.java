@@ -135,7 +135,7 @@ abstract class ConnectionSet implements AutoCloseable {
 		}
 	}
 
-	final CompletableFuture<LockStatus> describe(LockKeys keys, String name) {
+	final CompletableFuture<LockStatus> describe(RedisKeys keys, String name) {
 		return run(LockScript.DESCRIBE, keys.all(name)).thenApply((reply) -> ScriptReplies.toStatus(name, reply));
 	}
 

@@ -23,7 +23,7 @@ final class LockScan {
 	/** A batch of this size keeps Redis busy for less than a millisecond. */
 	private static final int BATCH_SIZE = 1000;
 
-	private final LockKeys keys;
+	private final RedisKeys keys;
 
 	private final int limit;
 
@@ -32,7 +32,7 @@ final class LockScan {
 	/** The names of the locks found so far, on any master. */
 	private final Set<String> names = ConcurrentHashMap.newKeySet();
 
-	LockScan(LockKeys keys, int limit, Duration timeout) {
+	LockScan(RedisKeys keys, int limit, Duration timeout) {
 		this.keys = keys;
 		this.limit = limit;
 		this.deadlineNanos = System.nanoTime() + timeout.toNanos();

@@ -239,7 +239,7 @@ final class RedisConnector {
 			if (this.failover != null && master != null) {
 				this.failover.watch(master, connections);
 			}
-			LockKeys keys = this.settings.keys();
+			RedisKeys keys = this.settings.keys();
 			connections.subscribe(keys.channel(this.instanceId), keys.lock(this.instanceId));
 			if (this.failover != null) {
 				this.failover.prepare(connections, this::reportFailure);

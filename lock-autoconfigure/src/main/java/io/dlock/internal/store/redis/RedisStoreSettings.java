@@ -22,8 +22,8 @@ import java.util.function.Supplier;
 public record RedisStoreSettings(String keyPrefix, String description, Supplier<String> addressHint, int minAcks,
 		Duration ackTimeout, Duration subscriptionTestInterval) {
 
-	LockKeys keys() {
-		return new LockKeys(this.keyPrefix);
+	RedisKeys keys() {
+		return new RedisKeys(this.keyPrefix);
 	}
 
 }

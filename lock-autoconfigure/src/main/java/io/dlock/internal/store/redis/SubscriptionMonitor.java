@@ -76,7 +76,7 @@ final class SubscriptionMonitor {
 	}
 
 	private void testAndRepair(Subscription subscription) {
-		LockKeys keys = this.settings.keys();
+		RedisKeys keys = this.settings.keys();
 		String channel = keys.channel(this.instanceId);
 		try {
 			boolean wasWorking = subscription.problem() == null;

@@ -15,7 +15,7 @@ import javax.sql.DataSource;
 
 import io.dlock.Lease;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.sql.SchemaInitializationMode;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.testing.DatabaseServer;
@@ -214,7 +214,7 @@ class ConnectionReplacementTests {
 
 		DefaultLockRegistry start(DataSource dataSource, Duration lifetime) {
 			DefaultLockRegistry locks = new DefaultLockRegistry(new JdbcLockStore(settings(dataSource, lifetime)),
-					new LeaseSettings("app" + this.instances.size(), TTL, TIMEOUT), List.of());
+					new RegistrySettings("app" + this.instances.size(), TTL, TIMEOUT), List.of());
 			this.instances.add(locks);
 			locks.start();
 			awaitLock(locks);

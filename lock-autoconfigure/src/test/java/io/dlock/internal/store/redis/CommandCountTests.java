@@ -8,7 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.core.RegistrySettings;
 import io.dlock.testing.CommandRecorder;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -28,7 +28,7 @@ class CommandCountTests extends RedisTestSupport {
 
 	@BeforeEach
 	void startRegistryAndLoadScripts() {
-		this.locks = new DefaultLockRegistry(store(), new LeaseSettings("app", LONG_TTL, TEN_SECONDS), List.of());
+		this.locks = new DefaultLockRegistry(store(), new RegistrySettings("app", LONG_TTL, TEN_SECONDS), List.of());
 		this.locks.start();
 		this.locks.obtain("other").call(() -> "done");
 	}

@@ -12,7 +12,7 @@ import java.util.concurrent.atomic.AtomicReference;
 
 import com.sun.net.httpserver.HttpServer;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.GrantId;
@@ -223,7 +223,7 @@ class ConnectionTests extends RedisTestSupport {
 		// Avoids the warning about missing persistence.
 		this.server.cli("CONFIG", "SET", "save", "60 1");
 		DefaultLockRegistry locks = new DefaultLockRegistry(store(),
-				new LeaseSettings("idle", LONG_TTL, TestConnectionFactories.COMMAND_TIMEOUT), List.of());
+				new RegistrySettings("idle", LONG_TTL, TestConnectionFactories.COMMAND_TIMEOUT), List.of());
 		locks.start();
 		locks.obtain(KEY).acquire().close();
 		String before = clients();

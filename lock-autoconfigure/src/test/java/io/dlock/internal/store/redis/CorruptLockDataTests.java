@@ -5,7 +5,7 @@ import java.util.List;
 
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.core.LeaseSettings;
+import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CorruptLockDataException;
 import io.dlock.internal.store.RenewResult;
@@ -84,7 +84,7 @@ class CorruptLockDataTests extends RedisTestSupport {
 	@Test
 	void keyOfWrongTypeIsNotAnOutage() {
 		DefaultLockRegistry locks = new DefaultLockRegistry(store(),
-				new LeaseSettings("reader", LONG_TTL, TestConnectionFactories.COMMAND_TIMEOUT), List.of());
+				new RegistrySettings("reader", LONG_TTL, TestConnectionFactories.COMMAND_TIMEOUT), List.of());
 		locks.start();
 		this.server.cli("LPUSH", QUEUE, "a");
 		assertThatThrownBy(() -> locks.holder(KEY)).isInstanceOf(LockStoreUnavailableException.class)

@@ -26,7 +26,7 @@ import org.springframework.core.ReactiveAdapterRegistry;
  * An intercepted call of a reactive method. It proceeds once for each subscription, and
  * converts between the method's return type and a publisher.
  */
-final class ReactiveInvocation {
+final class ReactiveCall {
 
 	/** The key under which Micrometer and Spring look for the current observation. */
 	private static final String OBSERVATION_KEY = "micrometer.observation";
@@ -38,7 +38,7 @@ final class ReactiveInvocation {
 
 	private final ReactiveAdapter adapter;
 
-	ReactiveInvocation(MethodInvocation invocation) {
+	ReactiveCall(MethodInvocation invocation) {
 		this.invocation = (ProxyMethodInvocation) invocation;
 		this.adapter = adapterFor(ReactiveMethods.targetMethod(invocation));
 	}

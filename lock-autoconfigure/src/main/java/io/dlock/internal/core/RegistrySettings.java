@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
  * {@link io.dlock.LockOptions} override it
  * @param commandTimeout how long the store may take to respond to a command
  */
-public record LeaseSettings(String instanceId, Duration ttl, Duration commandTimeout) {
+public record RegistrySettings(String instanceId, Duration ttl, Duration commandTimeout) {
 
 	/** The delay before a failed operation is retried, which is not configurable. */
 	static final long RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);

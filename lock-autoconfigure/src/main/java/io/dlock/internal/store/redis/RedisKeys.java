@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
  * The names of the Redis keys and channels; {@code keys.lua} describes their contents.
  * All keys of a lock use its name as their hash tag, so they share a cluster slot.
  */
-record LockKeys(String prefix) {
+record RedisKeys(String prefix) {
 
 	private static final String FENCE = ":fence";
 

@@ -16,19 +16,19 @@ import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.scheduling.SchedulingAwareRunnable;
 
 /**
- * One invocation of a {@link JobTask} by its scheduler, caused by a trigger, an
- * additional check or an operator. It is bound to the thread while it runs, so each
+ * One firing of a {@link JobTask} by its scheduler, caused by a trigger, an additional
+ * check or an operator. It is bound to the thread while it runs, so each
  * {@link SingletonJob} method that it reaches is recognized as a scheduled call.
  */
-final class ScheduledInvocation implements SchedulingAwareRunnable {
+final class TaskFiring implements SchedulingAwareRunnable {
 
 	/** Holds an {@code Optional}, which is empty for a direct call. */
-	private static final String ATTRIBUTE = ScheduledInvocation.class.getName();
+	private static final String ATTRIBUTE = TaskFiring.class.getName();
 
 	/** Stands in for the {@code Optional} if the subscribing thread decides. */
 	private static final Object ON_SUBSCRIPTION = new Object();
 
-	private static final ThreadLocal<@Nullable ScheduledInvocation> current = new ThreadLocal<>();
+	private static final ThreadLocal<@Nullable TaskFiring> current = new ThreadLocal<>();
 
 	private final JobTask task;
 
@@ -36,18 +36,18 @@ final class ScheduledInvocation implements SchedulingAwareRunnable {
 
 	private final Runnable target;
 
-	/** Whether this invocation has claimed an execution, by job id. */
+	/** Whether this firing has claimed an execution, by job id. */
 	private final Map<String, CompletableFuture<Boolean>> decisions = new ConcurrentHashMap<>();
 
 	/** The ids of the jobs whose first call has been made or withdrawn. */
 	private final Set<String> calledJobIds = ConcurrentHashMap.newKeySet();
 
 	/**
-	 * Creates an invocation.
+	 * Creates a firing.
 	 * @param user the operator who requested a manual execution, or {@code null}
 	 * @param target runs the whole task, or only one of the jobs that it calls
 	 */
-	ScheduledInvocation(JobTask task, @Nullable String user, Runnable target) {
+	TaskFiring(JobTask task, @Nullable String user, Runnable target) {
 		this.task = task;
 		this.user = user;
 		this.target = target;
@@ -70,7 +70,7 @@ final class ScheduledInvocation implements SchedulingAwareRunnable {
 		return this.decisions.computeIfAbsent(job.id(), (id) -> new CompletableFuture<>());
 	}
 
-	/** Supplies the future for a job's decision, before this invocation is submitted. */
+	/** Supplies the future for a job's decision, before this firing is submitted. */
 	void reportDecisionTo(JobDefinition job, CompletableFuture<Boolean> decision) {
 		this.decisions.put(job.id(), decision);
 	}
@@ -99,10 +99,10 @@ final class ScheduledInvocation implements SchedulingAwareRunnable {
 		runWith(this, this.target);
 	}
 
-	/** Runs code with the given invocation, or none, bound to the current thread. */
-	static void runWith(@Nullable ScheduledInvocation invocation, Runnable code) {
-		ScheduledInvocation outer = current.get();
-		current.set(invocation);
+	/** Runs code with the given firing, or none, bound to the current thread. */
+	static void runWith(@Nullable TaskFiring firing, Runnable code) {
+		TaskFiring outer = current.get();
+		current.set(firing);
 		try {
 			code.run();
 		}
@@ -122,23 +122,23 @@ final class ScheduledInvocation implements SchedulingAwareRunnable {
 	}
 
 	/**
-	 * Attaches the thread's scheduled invocation to a method invocation, which may later
-	 * switch threads, and proceeds. A call with arguments is always direct, because a
-	 * retry on another instance could not reproduce them. So is a call from another job.
+	 * Attaches the thread's firing to a method invocation, which may later switch
+	 * threads, and proceeds. A call with arguments is always direct, because a retry on
+	 * another instance could not reproduce them. So is a call from another job.
 	 */
 	static @Nullable Object attach(MethodInvocation invocation) throws Throwable {
 		boolean direct = CallContext.isInJob() || ReactiveMethods.parameterCount(invocation.getMethod()) > 0;
 		// Spring calls a reactive method once, at startup, and subscribes for each
 		// trigger.
 		boolean deferred = !direct && ReactiveMethods.isReactive(invocation);
-		Optional<ScheduledInvocation> scheduled = direct ? Optional.empty() : Optional.ofNullable(current.get());
+		Optional<TaskFiring> scheduled = direct ? Optional.empty() : Optional.ofNullable(current.get());
 		((ProxyMethodInvocation) invocation).setUserAttribute(ATTRIBUTE, deferred ? ON_SUBSCRIPTION : scheduled);
 		return invocation.proceed();
 	}
 
-	/** Proceeds with the attached scheduled invocation bound to the current thread. */
+	/** Proceeds with the attached firing bound to the current thread. */
 	static @Nullable Object proceedWithAttached(MethodInvocation invocation) throws Throwable {
-		ScheduledInvocation outer = current.get();
+		TaskFiring outer = current.get();
 		current.set(find(invocation));
 		try {
 			return invocation.proceed();
@@ -154,11 +154,11 @@ final class ScheduledInvocation implements SchedulingAwareRunnable {
 	}
 
 	/**
-	 * Returns the scheduled invocation behind a call, or {@code null} if it is direct.
+	 * Returns the firing behind a call, or {@code null} if it is direct.
 	 */
-	static @Nullable ScheduledInvocation find(MethodInvocation invocation) {
+	static @Nullable TaskFiring find(MethodInvocation invocation) {
 		if (((ProxyMethodInvocation) invocation).getUserAttribute(ATTRIBUTE) instanceof Optional<?> attached) {
-			return (ScheduledInvocation) attached.orElse(null);
+			return (TaskFiring) attached.orElse(null);
 		}
 		// The method is reactive, or its bean was created before all post-processors.
 		return current.get();

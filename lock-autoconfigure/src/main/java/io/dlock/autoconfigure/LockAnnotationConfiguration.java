@@ -14,7 +14,7 @@ import io.dlock.internal.job.JobInterceptor;
 import io.dlock.internal.job.JobOperations;
 import io.dlock.internal.job.JobPoller;
 import io.dlock.internal.job.JobSchedulingConfigurer;
-import io.dlock.internal.job.ScheduledInvocationPostProcessor;
+import io.dlock.internal.job.ScheduledCallPostProcessor;
 import io.dlock.internal.lifecycle.ApplicationBeans;
 import io.dlock.internal.lifecycle.BackgroundWorkStarter;
 import io.dlock.internal.lifecycle.RegistryLifecycle;
@@ -41,7 +41,7 @@ import org.springframework.scheduling.annotation.SchedulingConfigurer;
  * apply to the beans of a child context.
  */
 @Configuration(proxyBeanMethods = false)
-class JobConfiguration {
+class LockAnnotationConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
@@ -90,13 +90,13 @@ class JobConfiguration {
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 	static PreLockCheckPostProcessor dlockPreLockCheckPostProcessor() {
-		return new PreLockCheckPostProcessor(ScheduledInvocationPostProcessor::isScheduled, () -> new ReactorAdvice());
+		return new PreLockCheckPostProcessor(ScheduledCallPostProcessor::isScheduled, () -> new ReactorAdvice());
 	}
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static ScheduledInvocationPostProcessor dlockScheduledInvocationPostProcessor() {
-		return new ScheduledInvocationPostProcessor();
+	static ScheduledCallPostProcessor dlockScheduledCallPostProcessor() {
+		return new ScheduledCallPostProcessor();
 	}
 
 	private static ObservationRegistry observationRegistry(ObjectProvider<ObservationRegistry> observations) {

@@ -9,11 +9,11 @@ import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests for {@link LockKeys}. No lock name may produce a key of another lock.
+ * Tests for {@link RedisKeys}. No lock name may produce a key of another lock.
  */
-class LockKeysTests {
+class RedisKeysTests {
 
-	private final LockKeys keys = new LockKeys("dlock:");
+	private final RedisKeys keys = new RedisKeys("dlock:");
 
 	@Test
 	void keysOfDifferentLocksAreDistinct() {

@@ -19,14 +19,13 @@ import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.annotation.Schedules;
 
 /**
- * Adds an outermost advisor that attaches the thread's {@link ScheduledInvocation} to the
- * call of a job, before {@code @Async} switches threads or {@code @Retryable} invokes it
- * again.
+ * Adds an outermost advisor that attaches the thread's {@link TaskFiring} to the call of
+ * a job, before {@code @Async} switches threads or {@code @Retryable} invokes it again.
  * <p>
  * Like {@link PreLockCheckPostProcessor}, this is a
  * {@link MergedBeanDefinitionPostProcessor} only in order to see the final advisor chain.
  */
-public final class ScheduledInvocationPostProcessor implements MergedBeanDefinitionPostProcessor {
+public final class ScheduledCallPostProcessor implements MergedBeanDefinitionPostProcessor {
 
 	private static final Pointcut SCHEDULED_METHODS = Pointcuts.union(
 			new AnnotationMatchingPointcut(null, Scheduled.class, true),
@@ -34,7 +33,7 @@ public final class ScheduledInvocationPostProcessor implements MergedBeanDefinit
 
 	/** Whether the advisor of this post-processor has identified a call as scheduled. */
 	public static boolean isScheduled(MethodInvocation invocation) {
-		return ScheduledInvocation.isAttached(invocation);
+		return TaskFiring.isAttached(invocation);
 	}
 
 	@Override
@@ -61,13 +60,13 @@ public final class ScheduledInvocationPostProcessor implements MergedBeanDefinit
 	 * and neither respect a pause nor run only once.
 	 */
 	private static void propagateScheduledCalls(Advised proxy) {
-		MethodInterceptor restore = ScheduledInvocation::proceedWithAttached;
+		MethodInterceptor restore = TaskFiring::proceedWithAttached;
 		proxy.addAdvisor(0, attachingAdvisor(SCHEDULED_METHODS));
 		proxy.addAdvisor(new DefaultPointcutAdvisor(SCHEDULED_METHODS, restore));
 	}
 
 	private static Advisor attachingAdvisor(Pointcut pointcut) {
-		MethodInterceptor attach = ScheduledInvocation::attach;
+		MethodInterceptor attach = TaskFiring::attach;
 		return new DefaultPointcutAdvisor(pointcut, attach);
 	}
 
