@@ -79,6 +79,9 @@ public interface Lease extends AutoCloseable {
 	 * owns the lock: it can reacquire the lock without waiting, and its transactions are
 	 * rolled back instead of committed if the lease has been lost, unless the lease is a
 	 * permit. The lease remains open afterwards.
+	 * <p>
+	 * Unlike a callback of {@link DistributedLock}, the callback is not interrupted if
+	 * the lease is lost. Use {@link #onLost} to stop it.
 	 * @param <T> the result type
 	 * @param <E> the exception type of the callback
 	 * @param work the callback
