@@ -194,9 +194,11 @@ class NetworkFaultTests {
 		this.network.cut();
 	}
 
+	/** Waits for the expiry to move, which stays observable even if a poll is late. */
 	private void awaitRenewalInRedis() {
-		await("time has passed").until(() -> remainingTtlInRedis() < 2500);
-		await("renewed").until(() -> remainingTtlInRedis() > 2500);
+		long ttl = remainingTtlInRedis();
+		long readAt = System.nanoTime();
+		await("renewed").until(() -> millisSince(readAt) + remainingTtlInRedis() > ttl + 100);
 	}
 
 	private long remainingTtlInRedis() {
