@@ -33,6 +33,7 @@ import org.springframework.integration.jdbc.lock.DefaultLockRepository;
 import org.springframework.integration.jdbc.lock.JdbcLockRegistry;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.util.Assert;
 
 /**
  * Measures acquiring and releasing a lock in an existing database. The database user must
@@ -80,6 +81,7 @@ public class DatabaseLockBenchmark {
 	public void twoInstances(Partner partner) throws Exception {
 		while (!partner.acquireAndRelease(this.locks, "this")) {
 			// The other instance has not held the lock in between.
+			Assert.state(partner.thread.isAlive(), "The other instance has failed");
 		}
 	}
 
@@ -145,6 +147,7 @@ public class DatabaseLockBenchmark {
 
 		@Setup
 		public void start(DatabaseLockBenchmark benchmark) {
+			Assert.state(!benchmark.library.equals("ShedLock"), "ShedLock cannot wait for a lock");
 			this.thread = new Thread(() -> {
 				try (LockClient locks = benchmark.connect()) {
 					while (!this.stopped) {

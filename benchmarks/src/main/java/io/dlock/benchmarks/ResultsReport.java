@@ -25,7 +25,7 @@ final class ResultsReport {
 	private static final List<Row> ROWS = List.of(
 			new Row("FreeLockBenchmark.oneThread", "µs", "Acquire and release an uncontended lock"),
 			new Row("FreeLockBenchmark.manyThreads", "µs", "16 threads, one lock each"),
-			new Row("ContendedLockBenchmark.threads", "µs", "16 threads, one shared lock"),
+			new Row("ContendedLockBenchmark.threads", "µs", "16 threads, the same lock"),
 			new Row(HANDOVER, "µs", "Hand over a lock to a waiting process"),
 			new Row("HeldLocksBenchmark.hold:acquireMillis", "ms", "Acquire 10,000 locks in one thread"),
 			new Row("HeldLocksBenchmark.hold:clientMillis", "ms", "Hold them for 10 s: client CPU time"),
