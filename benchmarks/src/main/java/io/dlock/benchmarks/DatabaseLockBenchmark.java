@@ -48,7 +48,8 @@ import org.springframework.util.Assert;
 @SuppressWarnings("NullAway.Init") // Fields are initialized by JMH
 public class DatabaseLockBenchmark {
 
-	@Param({ "dlock", "ShedLock", "Spring Integration" })
+	/** ShedLock is last, because its failed handover ends a run without forks. */
+	@Param({ "dlock", "Spring Integration", "ShedLock" })
 	String library;
 
 	@Param("jdbc:postgresql://127.0.0.1/postgres")
