@@ -21,7 +21,8 @@ import org.springframework.context.ApplicationListener;
  * @param poller the poller of the jobs
  * @param workers the supervisor of the workers
  * @param workersEnabled whether workers run on this instance
- * @param electionKeys the keys of the configured leader elections, for a warning
+ * @param electionKeys the keys of the configured leader elections, which are listed in
+ * the warning about slow application runners
  */
 public record BackgroundWorkStarter(ApplicationContext context, JobPoller poller, WorkerSupervisor workers,
 		boolean workersEnabled, List<String> electionKeys) implements ApplicationListener<SpringApplicationEvent> {
