@@ -61,8 +61,8 @@ public final class AttributeResolver {
 	public void warnIfApplicationNameIsMissing(String defaultId) {
 		if (applicationName().isBlank() && this.missingApplicationNameLogged.compareAndSet(false, true)) {
 			logger.warn("spring.application.name is not set, so default names and keys such as '{}' may collide with"
-					+ " those of another application that uses the same store. The applications would then contend"
-					+ " for the same locks. Set the property", defaultId);
+					+ " those of another application that uses the same store. The applications would then share"
+					+ " locks and skip each other's work. Set the property", defaultId);
 		}
 	}
 

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The locks that this instance holds or waits for during one session. Each has a
- * {@link LockStateMachine}, to which this class routes waiters and notifications until
- * the shutdown closes it. This class is thread-safe.
+ * {@link LockStateMachine}, to which this class routes waiters and notifications. This
+ * class is thread-safe.
  */
 final class ActiveLocks implements LockStateMachine.Owner {
 
@@ -55,7 +55,7 @@ final class ActiveLocks implements LockStateMachine.Owner {
 		this.threadLeases = threadLeases;
 	}
 
-	/** Creates a waiter for the current thread, which has yet to be enqueued. */
+	/** Creates a waiter for the current thread without enqueuing it. */
 	Waiter createWaiter(LeaseDefinition definition, long timeoutNanos) {
 		return new Waiter(definition, timeoutNanos, this.timer, this.events, this.outageTracker, this.threadLeases);
 	}

@@ -4,8 +4,8 @@ import io.dlock.Lease;
 import io.dlock.internal.store.LockStore.Metadata;
 
 /**
- * The changes that annotated methods, jobs and workers may make to a lease in addition to
- * the public API. Implementations are thread-safe.
+ * The lease operations that are available to annotated methods, jobs and workers in
+ * addition to the public API. Implementations are thread-safe.
  */
 public interface LeaseControl {
 
