@@ -29,9 +29,7 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.boot.context.event.SpringApplicationEvent;
 import org.springframework.context.ApplicationContext;
-import org.springframework.context.ApplicationListener;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Role;
@@ -150,12 +148,11 @@ class LockAnnotationConfiguration {
 				() -> RegistryLifecycle.unwrap(context.getBean(LockRegistry.class)));
 	}
 
-	/** Returns a method reference, because an aspect cannot proxy a record. */
 	@Bean
-	ApplicationListener<SpringApplicationEvent> dlockBackgroundWorkStarter(ApplicationContext context,
-			DlockProperties properties, JobPoller poller, WorkerSupervisor workers) {
+	BackgroundWorkStarter dlockBackgroundWorkStarter(ApplicationContext context, DlockProperties properties,
+			JobPoller poller, WorkerSupervisor workers) {
 		return new BackgroundWorkStarter(context, poller, workers, properties.workers().enabled(),
-				properties.leaderElection().keys())::onApplicationEvent;
+				properties.leaderElection().keys());
 	}
 
 }

@@ -15,20 +15,33 @@ import org.springframework.context.ApplicationListener;
 
 /**
  * Starts job polling and workers once the application is ready. Events from child
- * contexts are ignored.
- *
- * @param context the context that contains the jobs and workers
- * @param poller the poller of the jobs
- * @param workers the supervisor of the workers
- * @param workersEnabled whether workers run on this instance
- * @param electionKeys the keys of the configured leader elections, which are listed in
- * the warning about slow application runners
+ * contexts are ignored. This class is not final, so that an application's aspect on
+ * listeners can proxy it.
  */
-public record BackgroundWorkStarter(ApplicationContext context, JobPoller poller, WorkerSupervisor workers,
-		boolean workersEnabled, List<String> electionKeys) implements ApplicationListener<SpringApplicationEvent> {
+public class BackgroundWorkStarter implements ApplicationListener<SpringApplicationEvent> {
 
 	/** Maximum time to wait for application runners before job polling starts. */
 	private static final Duration RUNNER_TIMEOUT = Duration.ofSeconds(30);
+
+	private final ApplicationContext context;
+
+	private final JobPoller poller;
+
+	private final WorkerSupervisor workers;
+
+	private final boolean workersEnabled;
+
+	/** Listed in the warning about slow application runners. */
+	private final List<String> electionKeys;
+
+	public BackgroundWorkStarter(ApplicationContext context, JobPoller poller, WorkerSupervisor workers,
+			boolean workersEnabled, List<String> electionKeys) {
+		this.context = context;
+		this.poller = poller;
+		this.workers = workers;
+		this.workersEnabled = workersEnabled;
+		this.electionKeys = electionKeys;
+	}
 
 	@Override
 	public void onApplicationEvent(SpringApplicationEvent event) {
