@@ -14,8 +14,7 @@ end
 local function grant_shared(id, ttl)
   local token = tonumber(string.match(redis.call('GET', LOCK) or '', ' (%d+)') or '')
   if not token then
-    token = grant(nil, ttl)
-    redis.call('DEL', MEMBERS)
+    return start_group(id, ttl)
   end
   join(id, ttl)
   return token

@@ -50,6 +50,26 @@ class CommandCountTests extends RedisTestSupport {
 		}
 	}
 
+	@Test
+	void firstPermitDoesNoWorkForWaitersOrOtherMembers() {
+		try (CommandRecorder recorder = this.server.record()) {
+			this.locks.obtainSemaphore(KEY, 2).call(() -> "done");
+			assertThat(recorder.commandsInScripts(this.server)).containsExactly("TIME", "GET", "EXISTS", "SET", "PTTL",
+					"SET", "DEL", "ZADD", "PEXPIREAT", "PEXPIREAT", "GET", "EXISTS", "ZREM", "ZRANGE", "DEL");
+		}
+	}
+
+	@Test
+	void furtherPermitDoesNoWorkForWaiters() {
+		start("app:other").join(KEY, 1, LONG_TTL, 2);
+		try (CommandRecorder recorder = this.server.record()) {
+			this.locks.obtainSemaphore(KEY, 2).call(() -> "done");
+			assertThat(recorder.commandsInScripts(this.server)).containsExactly("TIME", "GET", "EXISTS", "GET",
+					"ZCOUNT", "ZREMRANGEBYSCORE", "ZSCORE", "ZADD", "ZRANGE", "PEXPIREAT", "PEXPIREAT", "PTTL",
+					"PEXPIRE", "GET", "EXISTS", "ZREM", "ZRANGE", "PEXPIREAT", "PEXPIREAT");
+		}
+	}
+
 	@ParameterizedTest
 	@ValueSource(ints = { 1, 3, 200 })
 	void freePermitTakesTwoCommandsAndContendedOneThree(int permits) throws InterruptedException {

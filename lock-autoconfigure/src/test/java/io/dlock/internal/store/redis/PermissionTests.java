@@ -96,7 +96,8 @@ class PermissionTests extends RedisTestSupport {
 	private void useEveryCommand() {
 		StoreClient one = startDocumented("one", 0, 0);
 		StoreClient two = startDocumented("two", 0, 0);
-		one.join("semaphore", 9, LONG_TTL, 1);
+		long groupToken = one.join("semaphore", 9, LONG_TTL, 1);
+		one.renewShared("semaphore", 9, groupToken, LONG_TTL, 1);
 		two.queueShared("semaphore", 9, LONG_TTL, 1);
 		two.release("semaphore", 9);
 		one.release("semaphore", 9);
