@@ -39,6 +39,16 @@ public final class RetainedLeases {
 		LeaseHandle.cleaner.register(owner, action);
 	}
 
+	/**
+	 * Runs an action once the lock of a lost lease can pass to the next holder. After a
+	 * revocation or an exceeded {@code maxHold}, the store reserves the lock until it is
+	 * released or its TTL expires.
+	 * @param retained a lease that {@link #retain} has returned
+	 */
+	public static void whenReservationEnds(Lease retained, Runnable action) {
+		((LeaseHandle) retained).lease().whenReservationEnds(action);
+	}
+
 	/** Returns whether a lease of the group has been closed. It may also be lost. */
 	public static boolean isClosed(LeaseGroup group) {
 		return group.leases().stream().anyMatch((lease) -> lease instanceof LeaseHandle handle && handle.isClosed());

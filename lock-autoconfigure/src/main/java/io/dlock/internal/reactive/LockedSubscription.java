@@ -36,7 +36,7 @@ import reactor.util.context.Context;
  * <li>The subscriber is in a transaction. The work would otherwise continue after the
  * rollback, and write without a transaction.
  * </ul>
- * A lost lock always cancels the work.
+ * A lost lock cancels the work, but {@linkplain #onLost not always immediately}.
  *
  * @param <T> the element type
  */
@@ -66,6 +66,9 @@ public final class LockedSubscription<T> {
 
 	/** The subscriber's transaction, if any. */
 	private final @Nullable ReactiveTransactionLeases transaction;
+
+	/** The transaction that the locked method has begun, if any. */
+	private volatile @Nullable ReactiveTransactionLeases ownTransaction;
 
 	private LockedSubscription(FluxSink<T> sink, boolean stream, LockedWork.Factory<T> factory) {
 		this.sink = sink;
@@ -156,8 +159,8 @@ public final class LockedSubscription<T> {
 			return;
 		}
 		LeaseGroup required = new DefaultLeaseGroup(work.context().allLeases());
-		required.onLost((reason) -> cancelWork());
-		this.cancelled.thenRun((this.stream || this.transaction != null) ? this::cancelWork : this::detachWork);
+		required.leases().forEach((lease) -> lease.onLost((reason) -> onLost(lease)));
+		this.cancelled.thenRun(() -> onCancelled(required));
 		subscribeTo(work);
 		// Registered last, so that nothing is released while the method is being invoked.
 		this.ended.thenCompose((failure) -> {
@@ -175,8 +178,8 @@ public final class LockedSubscription<T> {
 	private void subscribeTo(LockedWork<T> work) {
 		try {
 			Flux.from(work.publisher())
-				.contextWrite(SubscriberContext.forWork(this.sink.contextView(), work.context(), this.transaction,
-						this.ended))
+				.contextWrite(
+						SubscriberContext.forWork(this.sink.contextView(), work.context(), this.transaction, this))
 				.subscribe(new WorkSubscriber());
 		}
 		catch (RuntimeException | Error ex) {
@@ -186,16 +189,43 @@ public final class LockedSubscription<T> {
 		}
 	}
 
-	private void cancelWork() {
-		this.upstream.cancel();
-		this.ended.complete(null);
+	void onOwnTransactionBegun(ReactiveTransactionLeases begun) {
+		this.ownTransaction = begun;
+		this.ended.thenRun(begun::onOwnerEnded);
 	}
 
 	/**
-	 * Lets the work finish without its subscriber, whose demand it may be waiting for.
+	 * Cancels the work, unless a transaction holds the lost lock and the store still
+	 * reserves it. Spring rolls a cancelled transaction back without waiting for its
+	 * work, so a statement that is just starting can follow the rollback and commit on
+	 * its own. A transaction that runs on fails its commit check instead.
 	 */
-	private void detachWork() {
-		this.upstream.request(Long.MAX_VALUE);
+	private void onLost(Lease lost) {
+		ReactiveTransactionLeases holder = (this.ownTransaction != null) ? this.ownTransaction : this.transaction;
+		Lease held = (holder != null) ? holder.leaseOf(lost.key()) : null;
+		if (held != null) {
+			RetainedLeases.whenReservationEnds(held, this::cancelWork);
+		}
+		else {
+			cancelWork();
+		}
+	}
+
+	private void onCancelled(LeaseGroup required) {
+		// An enclosing call that has lost its lock must not bypass onLost().
+		boolean runsOn = this.ownTransaction != null && !required.isValid();
+		if (this.transaction != null || (this.stream && !runsOn)) {
+			cancelWork();
+		}
+		else {
+			// The work finishes without its subscriber, whose demand it may be awaiting.
+			this.upstream.request(Long.MAX_VALUE);
+		}
+	}
+
+	private void cancelWork() {
+		this.upstream.cancel();
+		this.ended.complete(null);
 	}
 
 	/** The work can complete before the loss listeners have been notified. */

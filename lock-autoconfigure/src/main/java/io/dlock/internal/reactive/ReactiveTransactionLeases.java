@@ -73,6 +73,11 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 		return locks.stream().map((lock) -> this.leasesByKey.get(lock.key())).filter(Objects::nonNull).toList();
 	}
 
+	/** Returns the lease that the commit will verify for a key, if any. */
+	synchronized @Nullable Lease leaseOf(String key) {
+		return this.completed ? null : this.leasesByKey.get(key);
+	}
+
 	/**
 	 * Keeps the leases until the transaction completes, unless it already has. Permits
 	 * protect no data, so a transaction never keeps them.

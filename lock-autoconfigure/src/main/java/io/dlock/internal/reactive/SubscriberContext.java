@@ -1,7 +1,5 @@
 package io.dlock.internal.reactive;
 
-import java.util.concurrent.CompletableFuture;
-
 import io.dlock.Lease;
 import io.dlock.LeaseGroup;
 import io.dlock.LockedCallable;
@@ -27,16 +25,13 @@ public final class SubscriberContext {
 	/** The key of the transaction in which the innermost locks were acquired. */
 	private static final String CALLER_TRANSACTION = SubscriberContext.class.getName() + ".transaction";
 
-	/** The key of a future that completes when the innermost work has ended. */
-	private static final String WORK_ENDED = SubscriberContext.class.getName() + ".ended";
-
 	private SubscriberContext() {
 	}
 
 	/** Returns the context for work that runs under the locks of a call. */
 	static Context forWork(ContextView subscriber, CallContext call, @Nullable ReactiveTransactionLeases transaction,
-			CompletableFuture<?> ended) {
-		Context context = Context.of(subscriber).put(CallContext.class, call).put(WORK_ENDED, ended);
+			LockedSubscription<?> owner) {
+		Context context = Context.of(subscriber).put(CallContext.class, call).put(LockedSubscription.class, owner);
 		return (transaction != null) ? context.put(CALLER_TRANSACTION, transaction) : context;
 	}
 
@@ -59,8 +54,7 @@ public final class SubscriberContext {
 		ReactiveTransactionLeases transaction = transaction(context);
 		if (transaction != null && transaction != context.<Object>getOrDefault(CALLER_TRANSACTION, null)) {
 			transaction.hold(call.allLeases());
-			CompletableFuture<?> ended = context.get(WORK_ENDED);
-			CompletableFuture<Void> unused = ended.thenRun(transaction::onOwnerEnded);
+			context.get(LockedSubscription.class).onOwnTransactionBegun(transaction);
 		}
 	}
 

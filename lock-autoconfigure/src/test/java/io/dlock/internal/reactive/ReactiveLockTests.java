@@ -75,7 +75,7 @@ class ReactiveLockTests {
 	@BeforeAll
 	static void start() {
 		context = new SpringApplicationBuilder(Application.class).web(WebApplicationType.NONE)
-			.run("--dlock.store=memory", "--spring.application.name=shop", "--dlock.wait-timeout=1h");
+			.run("--dlock.store=memory", "--spring.application.name=shop", "--dlock.wait-timeout=1h", "--dlock.ttl=1h");
 	}
 
 	@AfterAll
@@ -402,6 +402,90 @@ class ReactiveLockTests {
 		await().untilAsserted(() -> assertThat(this.transactions.outcomes).containsExactly("rollback"));
 	}
 
+	// Transactions under a lock that is lost but still reserved
+
+	@Test
+	void ownTransactionRunsOnToItsCommitCheck() {
+		assertRunsOnAndRollsBack(this.service.transactionalMono("a", "b", this.work::mono), "b",
+				StaleLockException.class);
+	}
+
+	@Test
+	void transactionalJobRunsOnToItsCommitCheck() {
+		assertRunsOnAndRollsBack(this.service.transactionalJob(this.work.mono()), "a", StaleLockException.class);
+	}
+
+	@Test
+	void workInCallerTransactionRunsOnUntilItEnds() {
+		assertRunsOnAndRollsBack(this.service.inTransaction(this.service.mono("a", this.work::mono)), "a",
+				LockLostException.class);
+	}
+
+	@Test
+	void nestedCallRunsOnWithTransactionOfEnclosingCall() {
+		Mono<String> nested = this.service.permit(this.work::mono);
+		assertRunsOnAndRollsBack(this.service.transactionalMono("a", "b", () -> nested), "a", LockLostException.class);
+	}
+
+	@Test
+	void nestedTransactionalStreamRunsOnAfterEnclosingCallIsCancelled() {
+		Mono<String> nested = this.service.transactionalFlux("b", () -> this.work.mono().flux()).last();
+		assertRunsOnAndRollsBack(this.service.mono("a", () -> nested), "a", LockLostException.class);
+	}
+
+	private void assertRunsOnAndRollsBack(Mono<String> call, String lostKey, Class<? extends Exception> failure) {
+		CompletableFuture<String> result = call.toFuture();
+		revokeAndAssertThatWorkRunsOn(lostKey);
+		this.work.finish();
+		assertThatExceptionOfType(RuntimeException.class).isThrownBy(result::join).withCauseInstanceOf(failure);
+		await().untilAsserted(() -> assertThat(this.transactions.outcomes).containsExactly("rollback"));
+	}
+
+	private void revokeAndAssertThatWorkRunsOn(String key) {
+		await().untilTrue(this.work.started);
+		Operator.revoke(this.registry, key);
+		await().until(() -> this.registry.leases().stream().noneMatch((lease) -> lease.key().equals(key)));
+		await().during(Duration.ofMillis(100)).failFast(this.work.cancelled::get).until(() -> isHeld(key));
+	}
+
+	@Test
+	void transactionIsCancelledWhenReservationExpires() {
+		start(this.service.transactionalMono("a", "b", this.work::mono).onErrorComplete());
+		revokeAndAssertThatWorkRunsOn("a");
+		this.locks.advance(Duration.ofHours(1));
+		await().untilTrue(this.work.cancelled);
+	}
+
+	@Test
+	void transactionIsCancelledWhenAnotherOfItsLocksIsTakenOver() {
+		start(this.service.transactionalMono("a", "b", this.work::mono).onErrorComplete());
+		revokeAndAssertThatWorkRunsOn("a");
+		this.locks.takeOver("b");
+		await().untilTrue(this.work.cancelled);
+	}
+
+	@Test
+	void transactionIsCancelledWhenRegistryStops() {
+		start(this.service.transactionalMono("a", "b", this.work::mono).onErrorComplete());
+		DefaultLockRegistry stopped = (DefaultLockRegistry) this.registry;
+		stopped.stop(Duration.ZERO, Duration.ofMillis(10));
+		stopped.start();
+		await().untilTrue(this.work.cancelled);
+	}
+
+	/**
+	 * No commit check would stop the transaction, because it does not hold the permit.
+	 */
+	@Test
+	void lossOfPermitCancelsWorkInTransaction() {
+		CompletableFuture<String> result = this.service.inTransaction(this.service.permit(this.work::mono)).toFuture();
+		await().untilTrue(this.work.started);
+		Operator.revoke(this.registry, "model");
+		await().untilTrue(this.work.cancelled);
+		assertThatExceptionOfType(RuntimeException.class).isThrownBy(result::join)
+			.withCauseInstanceOf(LockLostException.class);
+	}
+
 	// Security
 
 	@Test
@@ -526,6 +610,18 @@ class ReactiveLockTests {
 		@Transactional
 		<T> Flux<T> transactionalFlux(String key, Supplier<Flux<T>> body) {
 			return body.get();
+		}
+
+		@WithLock({ "#{#first}", "#{#second}" })
+		@Transactional
+		<T> Mono<T> transactionalMono(String first, String second, Supplier<Mono<T>> body) {
+			return body.get();
+		}
+
+		@SingletonJob(key = "a")
+		@Transactional
+		Mono<String> transactionalJob(Mono<String> body) {
+			return body;
 		}
 
 		@WithLock("#{#key}")
