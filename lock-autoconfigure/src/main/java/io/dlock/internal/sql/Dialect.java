@@ -49,6 +49,11 @@ public enum Dialect {
 		};
 	}
 
+	/** Returns whether the server is MariaDB, which MySQL's driver reports as MySQL. */
+	public static boolean isMariaDb(Connection connection) throws SQLException {
+		return connection.getMetaData().getDatabaseProductVersion().contains("MariaDB");
+	}
+
 	/**
 	 * Configures a new session and labels it with the instance that opened it.
 	 * @return a comment to append to each statement if sessions cannot be labeled, or an
@@ -103,12 +108,22 @@ public enum Dialect {
 		};
 	}
 
-	/** Returns an expression for the server's time in microseconds since the epoch. */
-	public String clock() {
+	/**
+	 * Returns the template of a query for the given columns and for {@code micros}, the
+	 * server's time in microseconds since the epoch. Its format argument is the
+	 * condition. The result can include a row that contains only the time, so it is never
+	 * empty.
+	 */
+	public String selectWithClock(String table, List<String> columns) {
+		String names = String.join(", ", columns);
 		if (this == MYSQL) {
-			return "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))";
+			// For an outer join, MariaDB would store the time in a temporary table.
+			String clock = "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))";
+			return "(SELECT %1$s AS micros, %2$s FROM %3$s WHERE %%s) UNION ALL SELECT %1$s%4$s".formatted(clock, names,
+					table, ", NULL".repeat(columns.size()));
 		}
-		return "EXTRACT(EPOCH FROM CURRENT_TIMESTAMP) * 1000000";
+		return "SELECT micros, " + names + " FROM (SELECT EXTRACT(EPOCH FROM CURRENT_TIMESTAMP) * 1000000 AS micros)"
+				+ " clock LEFT JOIN " + table + " ON %s";
 	}
 
 	/**

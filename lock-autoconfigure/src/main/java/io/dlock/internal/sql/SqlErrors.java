@@ -75,8 +75,12 @@ public final class SqlErrors {
 
 	/** Returns whether the server cancelled a statement, typically in a lock wait. */
 	public static boolean isTimeout(SQLException ex) {
-		return ex instanceof SQLTimeoutException || hasState(ex, "57014", "70100", "HYT00")
-				|| ex.getErrorCode() == MYSQL_LOCK_WAIT_TIMEOUT;
+		return ex instanceof SQLTimeoutException || hasState(ex, "57014", "70100", "HYT00") || isLockWaitTimeout(ex);
+	}
+
+	/** Returns whether MySQL or MariaDB rolled back a statement that required a lock. */
+	public static boolean isLockWaitTimeout(SQLException ex) {
+		return ex.getErrorCode() == MYSQL_LOCK_WAIT_TIMEOUT;
 	}
 
 	private static boolean hasState(@Nullable Throwable failure, String... prefixes) {

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 import io.dlock.internal.fence.JdbcFence;
 import io.dlock.internal.sql.Dialect;
@@ -56,6 +57,14 @@ final class LockTable implements AutoCloseable {
 	 */
 	private static final String ASYNCHRONOUS_COMMIT = "set_config('synchronous_commit', 'off', true)";
 
+	/**
+	 * An update that fails immediately if a row is locked. Skipping locked rows requires
+	 * a join, for which MariaDB creates a temporary table on disk. The query timeout is
+	 * repeated because this {@code SET STATEMENT} replaces that of MariaDB's driver.
+	 */
+	private static final String MARIADB_UPDATE = "SET STATEMENT innodb_lock_wait_timeout = 0, max_statement_time = "
+			+ TIMEOUT_SECONDS + " FOR UPDATE %s FORCE INDEX (PRIMARY) SET %s WHERE %s";
+
 	private static final int DELETE_BATCH_SIZE = 1000;
 
 	private static final int VALIDATION_TIMEOUT_SECONDS = 2;
@@ -72,7 +81,10 @@ final class LockTable implements AutoCloseable {
 	/** Identifies this instance's statements for {@link #assertNoAbandonedStatement}. */
 	private final String statementComment;
 
+	/** The query for rows and the clock. Its format argument is the condition. */
 	private final String select;
+
+	private final boolean mariaDb;
 
 	/** The database's time at the latest read. */
 	private Instant now = Instant.EPOCH;
@@ -95,12 +107,10 @@ final class LockTable implements AutoCloseable {
 		this.connection = connection;
 		this.name = name;
 		this.statementComment = this.dialect.initializeSession(instanceId, connection);
-		// The outer join returns the clock even if no row matches.
-		this.select = """
-				SELECT micros, id, version, name, holder, token, %s, revoked, wait_queue, job_state, %s \
-				FROM (SELECT %s AS micros) clock LEFT JOIN %s ON\s""".formatted(
-				this.dialect.selectTimestamp("expires_at"), this.dialect.selectTimestamp("retain_until"),
-				this.dialect.clock(), name);
+		this.select = this.dialect.selectWithClock(name,
+				List.of("id", "version", "name", "holder", "token", this.dialect.selectTimestamp("expires_at"),
+						"revoked", "wait_queue", "job_state", this.dialect.selectTimestamp("retain_until")));
+		this.mariaDb = Dialect.isMariaDb(connection);
 	}
 
 	/**
@@ -144,7 +154,7 @@ final class LockTable implements AutoCloseable {
 
 	/** Returns the matching rows by ID, and records the database's time. */
 	private Map<String, LockRow> find(String condition, Collection<?> values) throws SQLException {
-		try (Statement statement = execute("", this.select + condition, values);
+		try (Statement statement = execute("", this.select.formatted(condition), values);
 				ResultSet rows = statement.getResultSet()) {
 			Map<String, LockRow> found = new HashMap<>();
 			while (rows.next()) {
@@ -210,20 +220,39 @@ final class LockTable implements AutoCloseable {
 				.toList();
 			assignments.append(assignment(column, changed, changed.size() == changes.size(), values));
 		}
-		if (changes.size() == 1) { // The common case has a faster statement.
-			LockRow row = changes.get(0).before();
-			String sql = this.dialect.updateOne(this.name).formatted(assignments, "id = ? AND version = ?");
-			return update(setting, sql, this.dialect.updateParameters(values, List.of(row.id(), row.version())));
-		}
-		// The first list lets the database use the primary key. The second checks
-		// versions.
+		boolean singleRow = changes.size() == 1; // The common case has a faster
+													// statement.
+		String condition = "id = ? AND version = ?";
 		List<Object> conditionValues = new ArrayList<>();
 		changes.forEach((change) -> conditionValues.add(change.before().id()));
-		changes.forEach((change) -> conditionValues.add(change.before().id() + change.before().version()));
-		String list = placeholders(changes.size());
-		String condition = "id IN " + list + " AND CONCAT(id, version) IN " + list;
-		String sql = this.dialect.updateMany(this.name).formatted(assignments, condition);
-		return update(setting, sql, this.dialect.updateParameters(values, conditionValues));
+		if (singleRow) {
+			conditionValues.add(changes.get(0).before().version());
+		}
+		else {
+			// The first list lets the database use the primary key. The second checks
+			// versions.
+			changes.forEach((change) -> conditionValues.add(change.before().id() + change.before().version()));
+			String list = placeholders(changes.size());
+			condition = "id IN " + list + " AND CONCAT(id, version) IN " + list;
+		}
+		if (this.mariaDb) {
+			try {
+				return update("", MARIADB_UPDATE.formatted(this.name, assignments, condition),
+						Stream.concat(values.stream(), conditionValues.stream()).toList());
+			}
+			catch (SQLException ex) {
+				if (!SqlErrors.isLockWaitTimeout(ex)) {
+					throw ex;
+				}
+				// No row was written. A batch is repeated, skipping the locked rows.
+				if (singleRow) {
+					return 0;
+				}
+			}
+		}
+		String template = singleRow ? this.dialect.updateOne(this.name) : this.dialect.updateMany(this.name);
+		return update(setting, template.formatted(assignments, condition),
+				this.dialect.updateParameters(values, conditionValues));
 	}
 
 	/**

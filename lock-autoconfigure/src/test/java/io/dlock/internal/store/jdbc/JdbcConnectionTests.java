@@ -144,6 +144,7 @@ class JdbcConnectionTests {
 		DataSource old = mock(DataSource.class, Answers.RETURNS_DEEP_STUBS);
 		Connection connection = old.getConnection();
 		given(connection.getMetaData().getDatabaseProductName()).willReturn("MySQL");
+		given(connection.getMetaData().getDatabaseProductVersion()).willReturn("5.7.44");
 		given(connection.prepareStatement(contains("SKIP LOCKED")))
 			.willThrow(new SQLSyntaxErrorException("near 'SKIP LOCKED'", "42000", 1064));
 		JdbcLockStore store = store(old, Duration.ofSeconds(1));
