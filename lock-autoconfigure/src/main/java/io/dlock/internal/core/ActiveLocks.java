@@ -7,6 +7,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 import io.dlock.internal.store.GrantId;
@@ -43,6 +44,8 @@ final class ActiveLocks implements LockStateMachine.Owner {
 	private final AtomicReference<Phase> phase = new AtomicReference<>(Phase.RUNNING);
 
 	private volatile List<HeldLease> startupLeases = List.of();
+
+	private volatile Predicate<Waiter> rejectedWaiters = (waiter) -> false;
 
 	ActiveLocks(StoreClient store, OutageTracker outageTracker, ReleaseRetrier releaseRetrier, Timer timer,
 			EventPublisher events, ThreadLeases threadLeases) {
@@ -131,8 +134,7 @@ final class ActiveLocks implements LockStateMachine.Owner {
 		return this.phase.get() == Phase.RUNNING;
 	}
 
-	@Override
-	public boolean isClosed() {
+	boolean isClosed() {
 		return this.phase.get() == Phase.CLOSED;
 	}
 
@@ -141,13 +143,25 @@ final class ActiveLocks implements LockStateMachine.Owner {
 		this.phase.compareAndSet(Phase.RUNNING, Phase.DRAINING);
 	}
 
-	/** Enters {@link Phase#CLOSED}. */
-	void rejectNewWaiters() {
+	/** Enters {@link Phase#CLOSED} and fails all waiters. */
+	void close() {
 		this.phase.set(Phase.CLOSED);
+		cancelWaiters(this::rejects);
 	}
 
-	void cancelWaiters() {
-		this.stateMachines.values().forEach(LockStateMachine::cancelWaiters);
+	/** Fails the current and future waiters that match, replacing any earlier filter. */
+	void rejectWaiters(Predicate<Waiter> filter) {
+		this.rejectedWaiters = filter;
+		cancelWaiters(filter);
+	}
+
+	@Override
+	public boolean rejects(Waiter waiter) {
+		return isClosed() || this.rejectedWaiters.test(waiter);
+	}
+
+	void cancelWaiters(Predicate<Waiter> filter) {
+		this.stateMachines.values().forEach((stateMachine) -> stateMachine.cancelWaiters(filter));
 	}
 
 	/**
@@ -157,7 +171,7 @@ final class ActiveLocks implements LockStateMachine.Owner {
 	 */
 	void limitWaits(long limitNanos) {
 		if (!isClosed()) {
-			this.stateMachines.values().forEach((stateMachine) -> stateMachine.cancelWaitersOlderThan(limitNanos));
+			cancelWaiters((waiter) -> this.timer.nanoTime() - waiter.createdAt() > limitNanos);
 			this.timer.schedule(RegistrySettings.RETRY_DELAY_NANOS, () -> limitWaits(limitNanos));
 		}
 	}

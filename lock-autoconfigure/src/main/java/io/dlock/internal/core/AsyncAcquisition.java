@@ -81,8 +81,14 @@ public final class AsyncAcquisition {
 	private CompletableFuture<Optional<Lease>> tryAcquire(DistributedLock lock) {
 		try {
 			Lease reentered = (lock instanceof DefaultDistributedLock defaultLock) ? reenter(defaultLock) : null;
-			return (reentered != null) ? CompletableFuture.completedFuture(Optional.of(reentered))
-					: lock.tryAcquireAsync(this.timeout.minusNanos(System.nanoTime() - this.startNanos));
+			if (reentered != null) {
+				return CompletableFuture.completedFuture(Optional.of(reentered));
+			}
+			Duration remaining = this.timeout.minusNanos(System.nanoTime() - this.startNanos);
+			// The context tells a graceful shutdown that work in progress needs the lock.
+			return this.held.isEmpty() ? lock.tryAcquireAsync(remaining)
+					: new CallContext(null, new DefaultLeaseGroup(this.held), null)
+						.run(() -> lock.tryAcquireAsync(remaining));
 		}
 		catch (RuntimeException | Error ex) {
 			return CompletableFuture.failedFuture(ex);

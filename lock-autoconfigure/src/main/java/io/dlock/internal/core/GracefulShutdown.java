@@ -12,6 +12,9 @@ import org.slf4j.LoggerFactory;
  * One orderly shutdown of a session, performed by the thread that creates it. An
  * interrupt ends the grace period but not the remaining steps, because locks would stay
  * taken, and is restored afterwards.
+ * <p>
+ * Waiters are admitted during the first half of the grace period. The second half is
+ * reserved for the work that has started by then.
  */
 final class GracefulShutdown {
 
@@ -41,6 +44,9 @@ final class GracefulShutdown {
 
 	private boolean interrupted;
 
+	/** Whether a waiter has been rejected in the second half of the grace period. */
+	private volatile boolean backlogRejected;
+
 	/**
 	 * Starts the grace period.
 	 * @param gracePeriod how long work may take before it loses its leases
@@ -64,14 +70,18 @@ final class GracefulShutdown {
 	 * work that outlasts the grace period. The session stays open.
 	 */
 	void finishWork() {
-		logWorkInProgress();
-		awaitWorkDuringGracePeriod();
-		this.locks.cancelWaiters();
+		awaitWorkInProgress();
+		this.locks.cancelWaiters((waiter) -> true);
 		// A waiter may have been granted its lock just before it was cancelled.
 		awaitWorkDuringGracePeriod();
 		if (this.interrupted || System.nanoTime() - this.gracePeriodEnd >= 0) {
 			leasesInUse().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
 			await(this::isWorkFinished);
+		}
+		if (!this.backlogRejected) {
+			// Destruction callbacks may then lock on any thread. A backlog would instead
+			// resume, and start work for which no time is left.
+			this.locks.rejectWaiters((waiter) -> false);
 		}
 		await(this.events::isIdle);
 		this.locks.limitWaits(Math.max(this.gracePeriod.toNanos(), this.timeout.toNanos()));
@@ -84,10 +94,8 @@ final class GracefulShutdown {
 	 * @param closeSession the last step, which runs before an interrupt is restored
 	 */
 	void stop(Runnable closeSession) {
-		logWorkInProgress();
-		awaitWorkDuringGracePeriod();
-		this.locks.rejectNewWaiters();
-		this.locks.cancelWaiters();
+		awaitWorkInProgress();
+		this.locks.close();
 		// A waiter may have been granted its lock just before it was cancelled.
 		awaitWorkDuringGracePeriod();
 		this.locks.leases().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
@@ -148,6 +156,28 @@ final class GracefulShutdown {
 			logger.info("Graceful shutdown is waiting up to {} s for these locks to be released: {}",
 					this.gracePeriod.toSeconds(), descriptions);
 		}
+	}
+
+	private void awaitWorkInProgress() {
+		logWorkInProgress();
+		if (!this.interrupted) {
+			await(this::isWorkFinished, this.gracePeriodEnd - this.gracePeriod.toNanos() / 2);
+		}
+		// A snapshot, because waiters are checked while their state machine is locked.
+		List<HeldLease> inUse = leasesInUse();
+		if (!inUse.isEmpty()) {
+			this.locks.rejectWaiters((waiter) -> rejectIfNewWork(waiter, inUse));
+			awaitWorkDuringGracePeriod();
+		}
+	}
+
+	/** Spares nested locks, and the destruction callbacks that this thread will run. */
+	private boolean rejectIfNewWork(Waiter waiter, List<HeldLease> inUse) {
+		if (waiter.isNestedIn(inUse) || waiter.threadId() == this.shutdownThreadId) {
+			return false;
+		}
+		this.backlogRejected = true;
+		return true;
 	}
 
 	private void awaitWorkDuringGracePeriod() {

@@ -46,6 +46,10 @@ final class Waiter {
 
 	private final String threadName = Thread.currentThread().getName();
 
+	private final long threadId = Thread.currentThread().getId();
+
+	private final boolean createdInCall = CallContext.current() != null;
+
 	/**
 	 * Completes with an event when the lock turns out to be held, or with {@code null} if
 	 * the outcome is known before that.
@@ -119,6 +123,15 @@ final class Waiter {
 
 	String threadName() {
 		return this.threadName;
+	}
+
+	long threadId() {
+		return this.threadId;
+	}
+
+	/** Returns whether the caller runs in a locked call or uses one of the leases. */
+	boolean isNestedIn(List<HeldLease> leases) {
+		return this.createdInCall || leases.stream().anyMatch((lease) -> lease.isUsedBy(this.threadId));
 	}
 
 	// Called by the state machine during a transition
