@@ -84,11 +84,17 @@ public final class AttributeResolver {
 		return () -> (explicit || ids.size() == 1) ? candidate : fallback;
 	}
 
-	public KeyTemplate parseKey(Class<? extends Annotation> annotationType, String template, String defaultKey,
-			Method method) {
+	/**
+	 * Parses a key, which must not be blank. Falling back to the default key would give
+	 * each method its own lock, although the methods declare the same key.
+	 * @param template the declared key, or the default key if the annotation has none
+	 */
+	public KeyTemplate parseKey(Class<? extends Annotation> annotationType, String template, Method method) {
 		String resolved = resolve("key", template);
+		Assert.state(!resolved.isBlank(),
+				() -> "Key '%s' is blank. Give it a value, or omit it to use the default key".formatted(template));
 		try {
-			return new KeyTemplate(resolved.isBlank() ? defaultKey : resolved, annotationType, method, this.context);
+			return new KeyTemplate(resolved, annotationType, method, this.context);
 		}
 		catch (ParseException ex) {
 			throw new IllegalStateException(

@@ -37,10 +37,10 @@ final class WithLockAnnotationParser implements LockAnnotationParser {
 		String[] templates = annotation.key();
 		if (templates.length == 0) {
 			resolver.warnIfApplicationNameIsMissing(id);
-			templates = new String[] { "" };
+			templates = new String[] { id };
 		}
 		List<KeyTemplate> keys = Stream.of(templates)
-			.map((template) -> resolver.parseKey(WithLock.class, template, id, method))
+			.map((template) -> resolver.parseKey(WithLock.class, template, method))
 			.toList();
 		boolean untilCommit = annotation.untilCommit() && AttributeResolver.joinsCallerTransaction(method, bean);
 		LockOptions options = parseSharing(annotation, resolver.parseLockOptions(annotation.maxHold(), untilCommit),

@@ -50,7 +50,8 @@ public final class JobAnnotationParser implements LockAnnotationParser {
 		JobMethodValidator.validate(method, bean.type(), policy);
 		String id = parseId(annotation, method, bean, resolver);
 		registerId(id, method, bean);
-		KeyTemplate key = resolver.parseKey(SingletonJob.class, annotation.key(), id, method);
+		KeyTemplate key = resolver.parseKey(SingletonJob.class, annotation.key().isEmpty() ? id : annotation.key(),
+				method);
 		Duration waitTimeout = resolver.parseDuration("waitTimeout", annotation.waitTimeout());
 		Duration minHold = resolver.parseDuration("minHold", annotation.minHold());
 		LockOptions options = resolver.parseLockOptions(annotation.maxHold(),
@@ -71,6 +72,8 @@ public final class JobAnnotationParser implements LockAnnotationParser {
 
 	private static String parseId(SingletonJob annotation, Method method, TargetBean bean, AttributeResolver resolver) {
 		String name = resolver.resolve("name", annotation.name()).strip();
+		Assert.state(!name.isEmpty() || annotation.name().isEmpty(),
+				() -> "name '%s' is blank. Give it a value, or omit it".formatted(annotation.name()));
 		Assert.state(!name.contains("#{"),
 				() -> "name must be constant, but was '%s'. Move the expression to the key attribute".formatted(name));
 		String defaultId = resolver.defaultId(method, bean);

@@ -49,7 +49,8 @@ public final class WorkerAnnotationParser implements LockAnnotationParser {
 		if (annotation.key().isEmpty()) {
 			resolver.warnIfApplicationNameIsMissing(id);
 		}
-		KeyTemplate key = resolver.parseKey(SingletonWorker.class, annotation.key(), id, method);
+		KeyTemplate key = resolver.parseKey(SingletonWorker.class, annotation.key().isEmpty() ? id : annotation.key(),
+				method);
 		return new WorkerDefinition(resolver.beanSupplier(bean), method, resolver.displayName(id, key, method, bean),
 				key);
 	}
