@@ -59,6 +59,7 @@ public final class AsyncAcquisition {
 		this.result.whenComplete((leases, failure) -> attempt.cancel(false));
 		attempt.whenComplete((lease, failure) -> {
 			if (failure == null && lease.isPresent()) {
+				LeaseControl.of(lease.get()).detachFromThread();
 				acquireNext(Stream.concat(acquired.stream(), lease.stream()).toList());
 				return;
 			}

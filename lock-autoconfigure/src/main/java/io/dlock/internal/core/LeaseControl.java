@@ -14,7 +14,10 @@ public interface LeaseControl {
 		return (lease instanceof LeaseControl control) ? control : NoOpLeaseControl.INSTANCE;
 	}
 
-	/** Declares that the work under the lease may continue on other threads. */
+	/**
+	 * Declares that the work under the lease may continue on other threads. Its release
+	 * then ignores the transaction of the thread that happens to complete the work.
+	 */
 	void detachFromThread();
 
 	/**

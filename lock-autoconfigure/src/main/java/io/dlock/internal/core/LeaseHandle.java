@@ -52,6 +52,9 @@ final class LeaseHandle implements Lease, LeaseControl {
 	/** See {@link ThreadLeases#checkHeld}. Confined to the owning thread. */
 	private boolean disowned;
 
+	/** See {@link LeaseControl#detachFromThread}. */
+	private volatile boolean detached;
+
 	/** Creates the first handle of a lease, for the waiter that acquired it. */
 	LeaseHandle(HeldLease lease) {
 		this(lease, lease.initialRegistration());
@@ -80,6 +83,11 @@ final class LeaseHandle implements Lease, LeaseControl {
 	LeaseHandle ownedByCurrentThread() {
 		this.registration.assignToCurrentThread();
 		return this;
+	}
+
+	/** Records that any thread may use this handle. */
+	void ownedByAnyThread() {
+		this.registration.detachFromThread();
 	}
 
 	HeldLease lease() {
@@ -184,7 +192,8 @@ final class LeaseHandle implements Lease, LeaseControl {
 
 	@Override
 	public void detachFromThread() {
-		this.registration.detachFromThread();
+		this.detached = true;
+		ownedByAnyThread();
 	}
 
 	@Override
@@ -227,7 +236,7 @@ final class LeaseHandle implements Lease, LeaseControl {
 	 * commit.
 	 */
 	private void bindToTransaction() {
-		if (isClosed()) {
+		if (isClosed() || this.detached) {
 			return;
 		}
 		try {

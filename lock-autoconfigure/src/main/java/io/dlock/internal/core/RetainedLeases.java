@@ -22,8 +22,9 @@ public final class RetainedLeases {
 		List<Lease> retained = new ArrayList<>();
 		for (Lease lease : leases) {
 			if (lease instanceof LeaseHandle handle && !handle.isClosed()) {
-				Lease additional = LeaseHandle.share(handle.lease());
+				LeaseHandle additional = LeaseHandle.share(handle.lease());
 				if (additional != null) {
+					additional.detachFromThread();
 					retained.add(additional);
 				}
 			}

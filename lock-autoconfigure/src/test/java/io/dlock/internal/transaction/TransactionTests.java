@@ -10,7 +10,6 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
-
 import javax.sql.DataSource;
 
 import io.dlock.DistributedLock;
@@ -25,6 +24,7 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.testsupport.InMemoryLocks;
+import io.dlock.reactive.ReactiveLocks;
 import io.dlock.testing.TestApplications;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
@@ -39,6 +39,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
 
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.annotation.Qualifier;
@@ -349,6 +351,31 @@ class TransactionTests {
 		new Thread(() -> inTransaction(() -> TransactionSynchronizationManager.registerSynchronization(listener)))
 			.start();
 		assertThat(failure).succeedsWithin(TIMEOUT).isInstanceOf(LockTimeoutException.class);
+	}
+
+	@Test
+	void reactiveWorkDoesNotJoinTransactionOfThreadThatCompletesIt() {
+		Sinks.One<String> signal = Sinks.one();
+		Mono<String> nested = ReactiveLocks.withLock(this.locks.obtain("nested"), TIMEOUT, signal.asMono());
+		CompletableFuture<String> result = this.service.reactive(nested).toFuture();
+		Awaitility.await().until(() -> signal.currentSubscriberCount() == 1);
+		inTransaction(() -> {
+			signal.tryEmitValue("done").orThrow();
+			assertThat(result.join()).isEqualTo("done");
+			awaitFree("work");
+			awaitFree("nested");
+		});
+	}
+
+	@Test
+	void reentrantFutureDoesNotJoinTransactionOfThreadThatCompletesIt() {
+		CompletableFuture<String> signal = new CompletableFuture<>();
+		CompletableFuture<String> result = this.locks.obtain("work").call(() -> this.service.until(signal));
+		inTransaction(() -> {
+			signal.complete("done");
+			assertThat(result.join()).isEqualTo("done");
+			awaitFree("work");
+		});
 	}
 
 	// Only a holder commits
@@ -817,6 +844,16 @@ class TransactionTests {
 		@WithLock(key = "work", untilCommit = false)
 		void notUntilCommit(Runnable work) {
 			work.run();
+		}
+
+		@WithLock("work")
+		Mono<String> reactive(Mono<String> body) {
+			return body;
+		}
+
+		@WithLock("work")
+		CompletableFuture<String> until(CompletableFuture<String> signal) {
+			return signal;
 		}
 
 		@WithLock("work")
