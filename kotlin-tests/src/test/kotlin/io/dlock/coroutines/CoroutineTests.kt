@@ -8,6 +8,7 @@ import io.dlock.annotation.SingletonJob
 import io.dlock.annotation.WithLock
 import io.dlock.context.CurrentJob
 import io.dlock.context.CurrentLock
+import io.dlock.internal.core.InternalRegistry
 import io.dlock.internal.job.JobOperations
 import io.dlock.reactive.ReactiveLocks
 import kotlinx.coroutines.CompletableDeferred
@@ -155,6 +156,26 @@ class CoroutineTests @Autowired constructor(
     }
 
     @Test
+    fun transactionRunsOnToItsCommitCheckAfterForceRelease() = test {
+        resetCounter()
+        val failure = failureOf { service.transactional("a") { increment(); revoke("a"); increment() } }
+        assertThat(failure).isInstanceOf(StaleLockException::class.java)
+        assertThat(service.transactional("a") { counter() }).isZero()
+    }
+
+    @Test
+    fun functionInCallerTransactionRunsOnAfterForceRelease() = test {
+        resetCounter()
+        val finished = CompletableDeferred<Unit>()
+        val failure = failureOf {
+            service.inTransaction { service.locked("a") { increment(); revoke("a"); increment(); finished.complete(Unit) } }
+        }
+        assertThat(failure).isInstanceOf(LockLostException::class.java)
+        assertThat(finished.isCompleted).isTrue()
+        assertThat(service.transactional("a") { counter() }).isZero()
+    }
+
+    @Test
     fun suspendingJobKeepsItsNameAndIsRetried() {
         eventually { jobs.attempts.size == 2 }
         assertThat(jobs.attempts).containsExactly(1, 2)
@@ -220,6 +241,12 @@ class CoroutineTests @Autowired constructor(
         lease.reportStaleToken(lease.fencingToken() + 1)
     }
 
+    /** Force-releases a lock, and leaves time for a cancellation to arrive. */
+    private suspend fun revoke(key: String) = withContext(Dispatchers.IO) {
+        (locks as InternalRegistry).revoke(locks.holder(key).get(), null)
+        await().during(Duration.ofMillis(100)).atMost(Duration.ofMinutes(1)).until { locks.leases().isEmpty() }
+    }
+
     private suspend fun execute(sql: String) = database.sql(sql).then().awaitSingleOrNull()
 
     private suspend fun resetCounter() {
@@ -255,6 +282,9 @@ class LockedService {
     @WithLock("#{#key}")
     @Transactional
     suspend fun <T> transactional(key: String, body: suspend () -> T): T = body()
+
+    @Transactional
+    suspend fun <T> inTransaction(body: suspend () -> T): T = body()
 
     @WithLock("#{#key}")
     fun <T> endless(key: String, next: suspend () -> T): Flow<T> = flow { while (true) emit(next()) }
