@@ -19,6 +19,7 @@ import org.springframework.beans.factory.BeanFactory;
 import org.springframework.context.expression.BeanFactoryResolver;
 import org.springframework.context.expression.MethodBasedEvaluationContext;
 import org.springframework.core.DefaultParameterNameDiscoverer;
+import org.springframework.core.KotlinDetector;
 import org.springframework.core.NestedExceptionUtils;
 import org.springframework.core.ParameterNameDiscoverer;
 import org.springframework.core.convert.TypeDescriptor;
@@ -32,6 +33,8 @@ import org.springframework.expression.common.LiteralExpression;
 import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.expression.spel.support.StandardTypeConverter;
 import org.springframework.util.Assert;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
 
 /**
  * The lock key of an annotated method: literal text with embedded SpEL expressions in
@@ -101,10 +104,13 @@ public final class KeyTemplate {
 				continue;
 			}
 			if (parameterNames == null) {
+				String remedy = this.method.isBridge()
+						? "The compiler has generated a bridge method for this override. Move the annotation to a"
+								+ " method of another bean that the override calls or, unless the function is suspending,"
+						: "Compile with -parameters (Kotlin: -java-parameters), or";
 				throw new IllegalArgumentException(("Key '%s' refers to '#%s', but parameter names are not available."
-						+ " Compile with -parameters (Kotlin: -java-parameters), or refer to the parameter by index,"
-						+ " as in #{#p0}")
-					.formatted(template, name));
+						+ " %s refer to the parameter by index, as in #{#p0}")
+					.formatted(template, name, remedy));
 			}
 			if (!literal) {
 				throw new IllegalArgumentException("Key '%s' refers to '#%s', but the method's parameters are %s"
@@ -138,9 +144,7 @@ public final class KeyTemplate {
 
 	private String evaluate(Expression part, EvaluationContext context) {
 		try {
-			Object value = part.getValue(context);
-			Assert.notNull(value, "The value is null");
-			return toStableString(value);
+			return toStableString(part.getValue(context));
 		}
 		catch (EvaluationException | IllegalArgumentException ex) {
 			throw new IllegalArgumentException("Failed to evaluate #{%s} in the key of %s: %s".formatted(
@@ -153,7 +157,14 @@ public final class KeyTemplate {
 	 * Converts a value to a string that is the same for equal values on every instance. A
 	 * point in time is normalized to UTC, so 10:00+01:00 and 09:00Z share a lock.
 	 */
-	private static String toStableString(Object value) {
+	private static String toStableString(@Nullable Object value) {
+		Assert.notNull(value, "The value is null");
+		// Kotlin passes a value class as its underlying value, unless it has to box it.
+		if (KotlinDetector.isInlineClass(value.getClass())) {
+			Method unbox = ClassUtils.getMethod(value.getClass(), "unbox-impl");
+			ReflectionUtils.makeAccessible(unbox);
+			return toStableString(ReflectionUtils.invokeMethod(unbox, value));
+		}
 		// Timestamp is matched by name because the java.sql module is optional. The other
 		// subclasses of Date do not support toInstant().
 		if (value.getClass() == Date.class || value.getClass().getName().equals("java.sql.Timestamp")) {
@@ -165,7 +176,8 @@ public final class KeyTemplate {
 		if (value instanceof Enum<?> constant) {
 			return constant.name();
 		}
-		if (SUPPORTED_TYPES.stream().noneMatch((type) -> type.isInstance(value))) {
+		boolean kotlinUuid = value.getClass().getName().equals("kotlin.uuid.Uuid");
+		if (!kotlinUuid && SUPPORTED_TYPES.stream().noneMatch((type) -> type.isInstance(value))) {
 			throw new IllegalArgumentException(("Unsupported type %s in lock key: it has no stable string"
 					+ " representation. Use one of its properties, as in #{#order.id}")
 				.formatted(value.getClass().getTypeName()));

@@ -4,6 +4,7 @@ import java.lang.reflect.Method;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
+import org.springframework.core.KotlinDetector;
 import org.springframework.util.ClassUtils;
 
 /**
@@ -24,7 +25,9 @@ public record TargetBean(String name, Class<?> type) {
 
 	/** Returns an ID for one of the bean's methods that is unique in the application. */
 	String localId(Method method) {
-		String id = stableName() + "." + method.getName();
+		// Kotlin appends the module to the name of an internal function, as in sync$shop.
+		boolean kotlin = KotlinDetector.isKotlinType(method.getDeclaringClass());
+		String id = stableName() + "." + (kotlin ? method.getName().replaceFirst("\\$.*", "") : method.getName());
 		// Converting a function to a suspending one must not change its ID.
 		int parameterCount = ReactiveMethods.parameterCount(method);
 		if (parameterCount == 0) {
