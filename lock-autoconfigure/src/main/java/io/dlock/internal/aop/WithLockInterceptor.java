@@ -68,7 +68,7 @@ public final class WithLockInterceptor implements LockInterceptor {
 	public LockedInvocation createInvocation(WithLockAttribute attribute, @Nullable CallContext outer,
 			LeaseGroup leases) {
 		return new LockedInvocation(attribute, new CallContext(outer, leases, null), "dlock.locked.call",
-				this.observationRegistry.get());
+				this.observationRegistry);
 	}
 
 	private LeaseGroup acquireAll(WithLockAttribute attribute, List<String> keys) {

@@ -114,7 +114,7 @@ public final class JobInterceptor implements LockInterceptor {
 	 */
 	public LockedInvocation createInvocation(JobDefinition job, @Nullable CallContext outer, LeaseGroup leases,
 			@Nullable ClaimedExecution execution) {
-		return new JobInvocation(job, outer, leases, execution, this.executionLogger, this.observationRegistry.get());
+		return new JobInvocation(job, outer, leases, execution, this.executionLogger, this.observationRegistry);
 	}
 
 	/** Returns {@code null} if the lock is held or the thread is interrupted. */

@@ -3,6 +3,7 @@ package io.dlock.internal.job;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Objects;
+import java.util.function.Supplier;
 
 import io.dlock.Lease;
 import io.dlock.LeaseGroup;
@@ -35,7 +36,7 @@ final class JobInvocation extends LockedInvocation {
 	private volatile @Nullable Instant retryTime;
 
 	JobInvocation(JobDefinition job, @Nullable CallContext outer, LeaseGroup leases, @Nullable ClaimedExecution claimed,
-			ExecutionLogger executionLogger, ObservationRegistry observationRegistry) {
+			ExecutionLogger executionLogger, Supplier<ObservationRegistry> observationRegistry) {
 		super(job, new CallContext(outer, leases, startedAttempt(claimed, outer)), "dlock.job.run",
 				observationRegistry);
 		this.job = job;

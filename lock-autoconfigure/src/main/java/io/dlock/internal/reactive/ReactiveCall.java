@@ -62,9 +62,11 @@ final class ReactiveCall {
 
 	/** Returns the work that invokes the method under the locks of an invocation. */
 	LockedWork<Object> toWork(LockedInvocation locked, ContextView subscriberContext) {
-		Observation observation = locked.startAsync(subscriberContext.getOrDefault(OBSERVATION_KEY, null));
-		Flux<Object> work = Flux.defer(() -> proceedFromLock(locked.context()))
-			.contextWrite((context) -> observation.isNoop() ? context : context.put(OBSERVATION_KEY, observation));
+		Flux<Object> work = Flux.defer(() -> {
+			Observation observation = locked.startAsync(subscriberContext.getOrDefault(OBSERVATION_KEY, null));
+			return Flux.defer(() -> proceedFromLock(locked.context()))
+				.contextWrite((context) -> observation.isNoop() ? context : context.put(OBSERVATION_KEY, observation));
+		});
 		return new LockedWork<>(locked.context(), work, locked::finishAsync);
 	}
 

@@ -156,7 +156,7 @@ final class Worker {
 		Instant startTime = Instant.now();
 		CallContext context = new CallContext(null, new DefaultLeaseGroup(List.of(lease)), null);
 		LockedInvocation invocation = new LockedInvocation(this.definition, context, "unobserved",
-				ObservationRegistry.NOOP);
+				() -> ObservationRegistry.NOOP);
 		this.invocation = invocation;
 		logger.info("{} started on this instance with token {}", this.definition, lease.fencingToken());
 		try {

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Supplier;
 
 import io.dlock.LockRegistry;
 import io.dlock.event.LockEvent;
@@ -43,6 +44,9 @@ public final class AopTestContext {
 
 	public final InMemoryLocks locks = new InMemoryLocks(this::record);
 
+	/** Stands in for the lookup of the {@link ObservationRegistry} bean. */
+	public volatile Supplier<ObservationRegistry> observationLookup = () -> this.observations;
+
 	/** How long {@link #stop()} lets methods finish before it interrupts them. */
 	public volatile Duration gracePeriod = Duration.ZERO;
 
@@ -69,11 +73,11 @@ public final class AopTestContext {
 		ExecutionClaimer claimer = mock(withSettings().stubOnly());
 		given(claimer.claim(any(), any(), any())).willAnswer((call) -> this.claim);
 		LockAttributeSource source = attributeSource(this.beans);
-		JobInterceptor jobs = new JobInterceptor(source, this::registry, claimer, () -> this.observations,
+		JobInterceptor jobs = new JobInterceptor(source, this::registry, claimer, () -> this.observationLookup.get(),
 				ReactorAdvice::new);
 		this.beans.registerBean(LockAnnotationBeanPostProcessor.class,
-				() -> new LockAnnotationBeanPostProcessor(this.beans, source, this::registry, () -> this.observations,
-						ReactorAdvice::new, jobs));
+				() -> new LockAnnotationBeanPostProcessor(this.beans, source, this::registry,
+						() -> this.observationLookup.get(), ReactorAdvice::new, jobs));
 		this.beans.registerBean(PreLockCheckPostProcessor.class,
 				() -> new PreLockCheckPostProcessor((call) -> false, ReactorAdvice::new));
 		this.beans.registerBean(JobCatalog.class, () -> new JobCatalog(source));

@@ -238,6 +238,19 @@ class JobInvocationTests {
 
 	@ParameterizedTest
 	@EnumSource
+	void executionFailsIfItsObservationCannotStart(ResultType resultType) {
+		ClaimedExecution execution = schedule(this.context.locks.registry().obtain("work").tryAcquire().orElseThrow());
+		this.context.observationLookup = () -> {
+			throw new IllegalStateException("No registry");
+		};
+		Methods methods = this.context.beans.getBean(SingletonJobTests.OneKey.class);
+		assertThatIllegalStateException().isThrownBy(() -> resultType.call(methods, () -> "done"));
+		verify(execution).end(eq(State.FAILED), any());
+		assertThat(this.context.isHeld("work")).isFalse();
+	}
+
+	@ParameterizedTest
+	@EnumSource
 	void noRetryExceptionAbandonsExecution(ResultType resultType) {
 		ClaimedExecution execution = schedule(this.context.locks.registry().obtain("work").tryAcquire().orElseThrow());
 		Methods methods = this.context.beans.getBean(SingletonJobTests.OneKey.class);
