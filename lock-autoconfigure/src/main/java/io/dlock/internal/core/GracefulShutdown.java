@@ -140,7 +140,7 @@ final class GracefulShutdown {
 		return this.locks.leases()
 			.stream()
 			.filter((lease) -> lease.definition().kind() != LockKind.LEADERSHIP && !this.locks.isStartupLease(lease))
-			.filter((lease) -> lease.isUsedOutside(this.shutdownThreadId))
+			.filter((lease) -> lease.isUsedOutside(this.shutdownThreadId) || lease.isBeingReleased())
 			.toList();
 	}
 
