@@ -58,8 +58,7 @@ import org.jspecify.annotations.Nullable;
  * returns {@code false} before another instance can acquire the lock, and a
  * {@link io.dlock.event.LockLostEvent} is published. The owning thread receives a
  * {@link LockLostException} when it reacquires or releases the lock. It is interrupted
- * only while it runs a callback of this lock, and that interrupt is cleared when the
- * callback returns.
+ * only while it runs a callback, and that interrupt is cleared when the callback returns.
  * <p>
  * No distributed lock can stop a paused process from resuming its work after its lease
  * has expired. Where a stale write would cause harm, have the resource check the
@@ -157,14 +156,19 @@ public interface DistributedLock extends Lock {
 	boolean tryLock(long time, TimeUnit unit) throws InterruptedException;
 
 	/**
-	 * Decrements the hold count of the current thread. When the count reaches zero, the
-	 * lock is released as described for {@link Lease#close()}. If the thread owns the
-	 * exclusive lock, the read lock and the semaphore with the same key share its hold
-	 * count.
-	 * @throws IllegalMonitorStateException if the current thread does not own the lock
+	 * Ends the latest hold that the current thread has taken with a {@code lock} or
+	 * {@code tryLock} method in the mode of this lock, read or exclusive. When no hold of
+	 * either mode remains, the lock is released as described for {@link Lease#close()}.
+	 * The hold of a callback or an annotated method ends only when that call does.
+	 * <p>
+	 * Call this method unconditionally. A lost hold that is never ended makes the
+	 * thread's later acquisitions of this lock, and all of its commits, fail. dlock
+	 * discards such a hold only at the end of the callback or annotated method in which
+	 * it was taken.
+	 * @throws IllegalMonitorStateException if the current thread has no such hold
 	 * @throws LockLostException if the lock has been lost, unless a
-	 * {@link StaleLockException} has already reported the loss. The hold count is
-	 * decremented nevertheless.
+	 * {@link StaleLockException} has already reported the loss. The hold ends
+	 * nevertheless.
 	 */
 	@Override
 	void unlock();
@@ -176,20 +180,6 @@ public interface DistributedLock extends Lock {
 	 */
 	@Override
 	Condition newCondition();
-
-	/**
-	 * Returns whether the current thread owns this lock and has not lost it. A lease from
-	 * an {@code acquire} method counts only within {@link Lease#call}, and a lock that is
-	 * merely held until the commit does not count. The owner of an exclusive lock also
-	 * holds the read lock and a permit for the same key. This method performs no I/O.
-	 * <p>
-	 * It is safe to guard {@link #unlock()} with this method, although that hides a loss.
-	 * Once the method has returned {@code false} outside a callback, the thread no longer
-	 * owns the lost lock: it can acquire the lock again, and its later transactions are
-	 * not checked against the lost lease.
-	 * @return {@code true} if the current thread owns a valid lease of this lock
-	 */
-	boolean isHeldByCurrentThread();
 
 	/**
 	 * Returns the lease under which the current thread owns this lock, for example to

@@ -21,11 +21,8 @@ import java.util.concurrent.locks.ReadWriteLock;
  * for the write lock therefore waits for that lease as it would for any other reader.
  * <p>
  * A thread that owns the write lock can also acquire the read lock. This is not a
- * downgrade: the lock stays exclusive until the thread has released both. The two locks
- * share one hold count in that case. If a thread that holds only the write lock calls
- * {@code readLock().unlock()}, the call therefore <em>unlocks the write lock</em> instead
- * of throwing an exception. In contrast, a thread that holds only the read lock receives
- * an {@link IllegalMonitorStateException} from {@code writeLock().unlock()}.
+ * downgrade: the lock stays exclusive until the thread has released both. The holds of
+ * the two locks are counted separately, so unlocking one never ends a hold of the other.
  * <p>
  * Implementations are thread-safe.
  *

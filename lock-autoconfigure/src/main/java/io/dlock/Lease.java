@@ -80,8 +80,9 @@ public interface Lease extends AutoCloseable {
 	 * rolled back instead of committed if the lease has been lost, unless the lease is a
 	 * permit. The lease remains open afterwards.
 	 * <p>
-	 * Unlike a callback of {@link DistributedLock}, the callback is not interrupted if
-	 * the lease is lost. Use {@link #onLost} to stop it.
+	 * As with a callback of {@link DistributedLock}, the callback can use
+	 * {@link io.dlock.context.CurrentLock}. Its thread is interrupted if the lease is
+	 * lost, and that interrupt is cleared when the callback returns.
 	 * @param <T> the result type
 	 * @param <E> the exception type of the callback
 	 * @param work the callback

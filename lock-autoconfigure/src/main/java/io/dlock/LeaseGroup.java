@@ -41,7 +41,8 @@ public interface LeaseGroup extends AutoCloseable {
 
 	/**
 	 * Runs a callback on the current thread under all leases, as described for
-	 * {@link Lease#call}. The group remains open.
+	 * {@link Lease#call}. {@link io.dlock.context.CurrentLock} provides all leases, and
+	 * the loss of any of them interrupts the callback. The group remains open.
 	 * @param <T> the result type
 	 * @param <E> the exception type of the callback
 	 * @param work the callback

@@ -13,8 +13,9 @@ import io.dlock.internal.core.CallContext;
 /**
  * Provides access to the locks of the {@link WithLock @WithLock},
  * {@link SingletonJob @SingletonJob} and {@link SingletonWorker @SingletonWorker} methods
- * and the {@link io.dlock.DistributedLock} callbacks that are running on the current
- * thread. This class refers to all of them as <em>calls</em>. <pre>
+ * and the callbacks of a {@link io.dlock.DistributedLock}, {@link Lease} or
+ * {@link LeaseGroup} that are running on the current thread. This class refers to all of
+ * them as <em>calls</em>. <pre>
  * for (Order order : orders) {
  * 	CurrentLock.assertHeld();
  * 	store.save(order, CurrentLock.lease().fencingToken());
@@ -23,8 +24,8 @@ import io.dlock.internal.core.CallContext;
  * <p>
  * The locks are visible until the call returns, and only on its thread. For asynchronous
  * work, obtain the {@link Lease} first and pass it on. Do not close it, because dlock
- * releases the lock. Locks that are held through {@code lock()}, {@code acquire()} or
- * {@link Lease#call} are not visible to this class.
+ * releases the lock. Locks that are held only through {@code lock()} or {@code acquire()}
+ * are not visible to this class.
  * <p>
  * In Reactor operators and Kotlin coroutines, use this class inside
  * {@link io.dlock.reactive.ReactiveLocks#fromCallable}.
@@ -103,7 +104,7 @@ public final class CurrentLock {
 	private static CallContext context() {
 		CallContext context = CallContext.current();
 		if (context == null) {
-			throw new IllegalStateException("No annotated method or DistributedLock callback is running on this"
+			throw new IllegalStateException("No annotated method or lock callback is running on this"
 					+ " thread. Self-invocation bypasses the proxy, so call the method from another bean. After lock(),"
 					+ " use currentLease(). To use a lock on another thread, pass its Lease. In a unit test, use"
 					+ " TestLocks.runJob. In reactive code, use ReactiveLocks.fromCallable."

@@ -3,6 +3,7 @@ package io.dlock.internal.core;
 import java.lang.ref.Cleaner;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -37,20 +38,6 @@ final class LeaseHandle implements Lease, LeaseControl {
 
 	/** The listeners added through this handle, which are removed when it is closed. */
 	private final Collection<Consumer<LossReason>> lossListeners = new ConcurrentLinkedQueue<>();
-
-	/** The hold count beyond the first entry. Confined to the owning thread. */
-	private int reentries;
-
-	/**
-	 * The unit of work that entered the lock, if known. Confined to the owning thread.
-	 */
-	private @Nullable Object unitOfWork;
-
-	/** The number of callbacks that are running. Confined to the owning thread. */
-	private int callbacks;
-
-	/** See {@link ThreadLeases#checkHeld}. Confined to the owning thread. */
-	private boolean disowned;
 
 	/** See {@link LeaseControl#detachFromThread}. */
 	private volatile boolean detached;
@@ -94,53 +81,6 @@ final class LeaseHandle implements Lease, LeaseControl {
 		return this.lease;
 	}
 
-	// Called by ThreadLeases on the owning thread
-
-	void enterIn(@Nullable Object unitOfWork) {
-		this.unitOfWork = unitOfWork;
-	}
-
-	boolean wasEnteredIn(Object unitOfWork) {
-		return this.unitOfWork == unitOfWork;
-	}
-
-	void reenter() {
-		this.reentries++;
-	}
-
-	/** Undoes one {@link #reenter()}, or returns {@code false} if there is none left. */
-	boolean exitReentry() {
-		if (this.reentries == 0) {
-			return false;
-		}
-		this.reentries--;
-		return true;
-	}
-
-	<T, E extends Exception> T runCallback(LockedCallable<T, E> work) throws E {
-		this.callbacks++;
-		try {
-			return work.call();
-		}
-		finally {
-			this.callbacks--;
-		}
-	}
-
-	/**
-	 * Detaches a lost lease from its thread, unless a callback is running. A callback
-	 * always exits its lock, and its transactions must remain checked until then.
-	 */
-	void disownUnlessInCallback() {
-		this.disowned = this.callbacks == 0;
-	}
-
-	boolean isDisowned() {
-		return this.disowned;
-	}
-
-	// Callable from any thread
-
 	boolean isClosed() {
 		return this.registration.closed;
 	}
@@ -175,8 +115,7 @@ final class LeaseHandle implements Lease, LeaseControl {
 
 	@Override
 	public <T, E extends Exception> T call(LockedCallable<T, E> work) throws E {
-		assertHeld();
-		return this.lease.call(work);
+		return new DefaultLeaseGroup(List.of(this)).call(work);
 	}
 
 	@Override

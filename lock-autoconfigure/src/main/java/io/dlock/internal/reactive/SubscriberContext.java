@@ -79,7 +79,7 @@ public final class SubscriberContext {
 		try {
 			call.allLeases().forEach(Lease::assertHeld);
 			LeaseGroup locks = new DefaultLeaseGroup(RetainedLeases.withoutPermits(retained.leases()));
-			return call.run(() -> locks.call(callback));
+			return call.run(() -> DefaultLeaseGroup.enter(locks, callback));
 		}
 		finally {
 			retained.releaseAsync();

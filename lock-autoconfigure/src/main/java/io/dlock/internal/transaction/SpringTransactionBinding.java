@@ -117,8 +117,11 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 	public List<TransactionalLease> boundLeases() {
 		List<TransactionalLease> leases = new ArrayList<>();
 		for (TransactionState state : this.transactions.get()) {
-			if (state.phase != Phase.COMPLETED) {
-				leases.addAll(state.handles.keySet());
+			for (TransactionalLease lease : state.handles.keySet()) {
+				// After the commit, a loss no longer concerns the transaction.
+				if (state.phase == Phase.ACTIVE || (state.phase == Phase.COMMITTED && lease.isValid())) {
+					leases.add(lease);
+				}
 			}
 		}
 		return leases;

@@ -162,7 +162,9 @@ final class Worker {
 		try {
 			return invocation.run(() -> {
 				while (shouldContinue(invocation)) {
-					this.definition.invoke();
+					// A separate hold, so that a lost one does not carry over to the next
+					// turn.
+					DefaultLeaseGroup.enter(context.leases(), this.definition::invoke);
 					Thread.sleep(INVOCATION_DELAY.toMillis());
 				}
 				return Duration.ZERO;

@@ -12,6 +12,7 @@ import io.dlock.annotation.SingletonWorker;
 import io.dlock.internal.aop.KeyTemplate;
 import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.InternalRegistry;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.support.AopUtils;
 import org.springframework.util.ReflectionUtils;
@@ -47,11 +48,11 @@ record WorkerDefinition(Supplier<Object> bean, Method method, Supplier<String> d
 	}
 
 	/** Invokes the method without arguments through the bean's proxy. */
-	void invoke() {
+	@Nullable Object invoke() {
 		Object target = this.bean.get();
 		Method invocable = AopUtils.selectInvocableMethod(this.method, target.getClass());
 		ReflectionUtils.makeAccessible(invocable);
-		ReflectionUtils.invokeMethod(invocable, target);
+		return ReflectionUtils.invokeMethod(invocable, target);
 	}
 
 	@Override

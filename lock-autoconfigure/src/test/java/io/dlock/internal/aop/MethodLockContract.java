@@ -134,6 +134,26 @@ public abstract class MethodLockContract {
 	}
 
 	@Test
+	void unlockDoesNotEndHoldOfMethod() throws Exception {
+		this.methods.value(() -> {
+			assertThatExceptionOfType(IllegalMonitorStateException.class)
+				.isThrownBy(this.context.locks.registry().obtain("work")::unlock);
+			assertThat(isHeld()).isTrue();
+			return "done";
+		});
+	}
+
+	@Test
+	void lostHoldThatWasNotUnlockedDoesNotAffectNextCall() throws Exception {
+		assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> this.methods.value(() -> {
+			this.context.locks.registry().obtain("work").lock();
+			this.context.locks.expire("work");
+			return "done";
+		}));
+		assertThat(this.methods.value(() -> "done")).isEqualTo("done");
+	}
+
+	@Test
 	void lockLossCancelsNestedFuture() throws Exception {
 		BlockingWork work = new BlockingWork();
 		CompletableFuture<CompletableFuture<String>> inner = new CompletableFuture<>();

@@ -6,6 +6,7 @@ import java.util.concurrent.CountDownLatch;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
+import io.dlock.LeaseGroup;
 import io.dlock.LockLostException;
 import io.dlock.LockTimeoutException;
 import io.dlock.context.CurrentLock;
@@ -21,7 +22,8 @@ import static org.assertj.core.api.Assertions.fail;
 import static org.awaitility.Awaitility.await;
 
 /**
- * Tests for the callback methods of {@link DistributedLock}.
+ * Tests for the callback methods of {@link DistributedLock}, {@link Lease} and
+ * {@link LeaseGroup}.
  */
 class CallbackTests extends TwoInstancesTestSupport {
 
@@ -71,13 +73,39 @@ class CallbackTests extends TwoInstancesTestSupport {
 	}
 
 	@Test
-	void leaseCallNeitherBindsCurrentLockNorInterrupts() {
-		try (Lease lease = this.lock.tryAcquire().orElseThrow()) {
-			assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> lease.run(() -> {
-				assertThatIllegalStateException().isThrownBy(CurrentLock::lease);
-				loseLockAndAssertNoInterrupt();
+	void groupCallbackSeesAllLeasesAndIsInterruptedByAnyLoss() throws InterruptedException {
+		try (LeaseGroup group = this.registry.acquireAll(Duration.ZERO, "b", "a")) {
+			assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> group.run(() -> {
+				assertThat(CurrentLock.leases().leases()).extracting(Lease::key).containsExactly("a", "b");
+				loseLock();
+				awaitInterrupt();
 			}));
 		}
+	}
+
+	@Test
+	void lossAfterLeaseCallbackDoesNotInterruptThread() {
+		this.lock.lock();
+		this.lock.currentLease().run(CurrentLock::assertHeld);
+		loseLockAndAssertNoInterrupt();
+		assertThatExceptionOfType(LockLostException.class).isThrownBy(this.lock::unlock);
+	}
+
+	@Test
+	void leaseCallbackKeepsLockIfLeaseIsClosedMeanwhile() throws InterruptedException {
+		Lease lease = this.lock.acquire();
+		lease.run(() -> {
+			lease.close();
+			CurrentLock.assertHeld();
+			assertThat(isFreeElsewhere()).isFalse();
+		});
+		assertThat(isFreeElsewhere()).isTrue();
+	}
+
+	@Test
+	void shutdownInCallbackDoesNotWaitForItsOwnThread() {
+		this.lock.run(() -> this.registry.stop(Duration.ofHours(1), Duration.ofHours(1)));
+		assertThat(isFreeElsewhere()).isTrue();
 	}
 
 	@Test
@@ -133,7 +161,7 @@ class CallbackTests extends TwoInstancesTestSupport {
 
 	enum Variant {
 
-		RUN, TIMED_RUN, TRY_RUN, TIMED_TRY_RUN;
+		RUN, TIMED_RUN, TRY_RUN, TIMED_TRY_RUN, LEASE_RUN;
 
 		/** Each variant delegates to its counterpart with a result. */
 		void run(DistributedLock lock, Runnable work) {
@@ -142,6 +170,11 @@ class CallbackTests extends TwoInstancesTestSupport {
 				case TIMED_RUN -> lock.run(Duration.ofHours(1), work::run);
 				case TRY_RUN -> assertThat(lock.tryRun(work::run)).isTrue();
 				case TIMED_TRY_RUN -> assertThat(lock.tryRun(Duration.ofHours(1), work::run)).isTrue();
+				case LEASE_RUN -> {
+					try (Lease lease = lock.tryAcquire().orElseThrow()) {
+						lease.run(work::run);
+					}
+				}
 			}
 		}
 

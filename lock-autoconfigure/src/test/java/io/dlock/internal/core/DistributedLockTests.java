@@ -53,50 +53,6 @@ class DistributedLockTests extends TwoInstancesTestSupport {
 	}
 
 	@Test
-	void isHeldByCurrentThreadOnlyForOwningThread() throws Exception {
-		assertThat(this.lock.isHeldByCurrentThread()).isFalse();
-		this.lock.run(() -> {
-			assertThat(this.registry.obtain("a").isHeldByCurrentThread()).isTrue();
-			assertThat(this.elsewhere.obtain("a").isHeldByCurrentThread()).isFalse();
-			assertThat(this.executor.submit(this.lock::isHeldByCurrentThread).get()).isFalse();
-		});
-		try (Lease lease = this.lock.acquire()) {
-			assertThat(this.lock.isHeldByCurrentThread()).isFalse();
-			assertThat(lease.call(this.lock::isHeldByCurrentThread)).isTrue();
-		}
-	}
-
-	@Test
-	void readerDoesNotHoldWriteLock() {
-		DistributedLock readLock = this.registry.obtainReadWriteLock("a").readLock();
-		assertThat(readLock.call(readLock::isHeldByCurrentThread)).isTrue();
-		assertThat(readLock.call(this.lock::isHeldByCurrentThread)).isFalse();
-	}
-
-	@Test
-	void unlockOfLostLockIsOptionalAfterIsHeldByCurrentThread() {
-		for (String key : List.of("unlocked", "skipped")) {
-			DistributedLock lock = this.registry.obtain(key, LockOptions.defaults().withTtl(Duration.ofSeconds(1)));
-			lock.lock();
-			lock.currentLease().reportStaleToken(lock.currentLease().fencingToken() + 1);
-			assertThat(lock.isHeldByCurrentThread()).isFalse();
-			if (key.equals("unlocked")) {
-				assertThatExceptionOfType(LockLostException.class).isThrownBy(lock::unlock);
-			}
-			assertThat(lock.call(lock::isHeldByCurrentThread)).isTrue();
-		}
-	}
-
-	@Test
-	void callbackStillOwnsLostLockAfterIsHeldByCurrentThread() {
-		assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> this.lock.run(() -> {
-			this.lock.currentLease().reportStaleToken(this.lock.currentLease().fencingToken() + 1);
-			assertThat(this.lock.isHeldByCurrentThread()).isFalse();
-			assertThatExceptionOfType(LockLostException.class).isThrownBy(this.lock::tryLock);
-		}));
-	}
-
-	@Test
 	void reentrancyDependsOnKeyRatherThanLockObject() {
 		this.lock.lock();
 		DistributedLock other = this.registry.obtain("a", LockOptions.defaults().withTtl(Duration.ofSeconds(3)));
@@ -403,14 +359,10 @@ class DistributedLockTests extends TwoInstancesTestSupport {
 		assertThat(isFreeElsewhere()).isTrue();
 	}
 
-	@ParameterizedTest
-	@ValueSource(booleans = { true, false })
-	void callWhenCallbackThrowsPropagatesExceptionAndReleasesLock(boolean unlockedByCallback) {
+	@Test
+	void callWhenCallbackThrowsPropagatesExceptionAndReleasesLock() {
 		IllegalStateException failure = new IllegalStateException("callback failed");
 		assertThatExceptionOfType(IllegalStateException.class).isThrownBy(() -> this.lock.call(() -> {
-			if (unlockedByCallback) {
-				this.lock.unlock();
-			}
 			throw failure;
 		})).isSameAs(failure);
 		assertThat(isFreeElsewhere()).isTrue();

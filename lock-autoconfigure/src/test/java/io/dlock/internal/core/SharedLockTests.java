@@ -109,7 +109,7 @@ class SharedLockTests extends TwoInstancesTestSupport {
 				assertThat(semaphore(2).tryAcquireAsync().join()).isEmpty();
 				second.run(() -> assertThat(holders()).isEqualTo(2));
 			}
-			assertThat(semaphore(2).isHeldByCurrentThread()).isTrue();
+
 		});
 	}
 
@@ -210,7 +210,7 @@ class SharedLockTests extends TwoInstancesTestSupport {
 			assertThatIllegalStateException().isThrownBy(this.lock::tryAcquire);
 			assertThatIllegalStateException().isThrownBy(this.lock::acquireAsync);
 			assertThatIllegalStateException().isThrownBy(() -> this.registry.acquireAll(TIMEOUT, "a"));
-			assertThat(this.lock.isHeldByCurrentThread()).isFalse();
+
 			assertThatExceptionOfType(IllegalMonitorStateException.class).isThrownBy(this.lock::unlock);
 			assertThatExceptionOfType(IllegalMonitorStateException.class).isThrownBy(this.lock::currentLease);
 			assertThat(holders()).isOne();

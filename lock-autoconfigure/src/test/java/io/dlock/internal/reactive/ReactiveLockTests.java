@@ -237,7 +237,7 @@ class ReactiveLockTests {
 	@Test
 	void fromCallableExposesAndEntersLocks() {
 		Mono<String> callback = ReactiveLocks
-			.fromCallable(() -> CurrentLock.lease().key() + this.registry.obtain("a").isHeldByCurrentThread())
+			.fromCallable(() -> CurrentLock.lease().key() + this.registry.obtain("a").currentLease().isValid())
 			.subscribeOn(Schedulers.boundedElastic());
 		assertThat(this.service.mono("a", () -> callback).block()).isEqualTo("atrue");
 	}
@@ -260,13 +260,6 @@ class ReactiveLockTests {
 		Mono<String> nested = this.service.permit(() -> Mono.just("never")).subscribeOn(Schedulers.parallel());
 		assertThatIllegalStateException().isThrownBy(this.service.mono("model", () -> nested)::block)
 			.withMessageContaining("holds the exclusive lock");
-	}
-
-	@Test
-	void callbackDoesNotEnterPermit() {
-		Mono<Boolean> entered = ReactiveLocks
-			.fromCallable(() -> this.registry.obtainSemaphore("model", 3).isHeldByCurrentThread());
-		assertThat(this.service.permit(() -> entered).block()).isFalse();
 	}
 
 	@Test

@@ -3,14 +3,17 @@ package io.dlock.internal.transaction;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 import io.dlock.DistributedLock;
+import io.dlock.Lease;
 import io.dlock.LeaseGroup;
 import io.dlock.LockLostException;
 import io.dlock.LockOptions;
 import io.dlock.LockRegistry;
 import io.dlock.LockTimeoutException;
 import io.dlock.StaleLockException;
+import io.dlock.context.CurrentLock;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.testing.Operator;
@@ -43,6 +46,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.awaitility.Awaitility.await;
 
 /**
  * Tests that a transaction cannot commit after its lock has been lost or released. Shares
@@ -74,6 +78,38 @@ class LostLockTests {
 	@BeforeEach
 	void deletePayments() {
 		this.jdbc.update("DELETE FROM payment");
+	}
+
+	@Test
+	void groupThatLosesLockWhileWaitingFailsBeforeItsWork() {
+		Lease last = this.locks.obtain("z").acquireAsync().join();
+		CompletableFuture<Void> loss = CompletableFuture.runAsync(() -> {
+			await().until(() -> this.locks.holder("work").isPresent());
+			this.testLocks.expire("work");
+			last.close();
+		});
+		AtomicBoolean ran = new AtomicBoolean();
+		assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> inTransaction(Propagation.REQUIRED, () -> {
+			try (LeaseGroup group = this.locks.acquireAll(Duration.ofHours(1), "work", "z")) {
+				ran.set(true);
+			}
+			catch (InterruptedException ex) {
+				throw new IllegalStateException(ex);
+			}
+		}));
+		loss.join();
+		assertThat(ran).isFalse();
+	}
+
+	@Test
+	void lockThatTransactionHasLostCannotBeReacquiredInIt() {
+		AtomicBoolean ran = new AtomicBoolean();
+		assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> inTransaction(Propagation.REQUIRED, () -> {
+			this.locks.obtain("work").run(CurrentLock::assertHeld);
+			this.testLocks.expire("work");
+			this.locks.obtain("work").run(() -> ran.set(true));
+		}));
+		assertThat(ran).isFalse();
 	}
 
 	@ParameterizedTest
