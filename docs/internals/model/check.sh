@@ -113,5 +113,29 @@ holds  shared-hand-over "-DLIMITS=990 -DINSTANCES=3 -DIDS=1 -DEND=3 -DPROMPT -DN
 breaks full-handover 8
 breaks handover-after-waiter 8
 
+# The notification carries the grant. It is delayed, duplicated or lost in all of these runs.
+holds  push "-DPUSHES -DEND=4"
+breaks secret 1
+breaks request-time 1
+breaks open-request 1
+holds  push-forgery "-DPUSHES -DEND=3 -DIDS=1 -DFORGERY"
+breaks secret 1
+holds  push-losses "-DPUSHES -DEND=4 -DIDS=1 -DLOSSES -DREORDERING"
+holds  push-revocation "-DPUSHES -DEND=4 -DIDS=1 -DREVOCATIONS=1 -DNOTIFIES"
+breaks waiting 1
+holds  push-clock-step "-DPUSHES -DEND=3 -DTTL=3 -DCLOCK_STEP -DNO_TIMEOUTS"
+breaks granted-ttl 1
+holds  push-uncounted "-DPUSHES -DEND=3 -DUNCOUNTED"
+breaks probe 1
+holds  push-failover "-DPUSHES -DEND=2 -DTTL=3 -DFAILOVERS=1 -DRECONNECTS -DUNCOUNTED -DNO_TIMEOUTS"
+breaks same-connections 11
+holds  push-failover-revocation "-DPUSHES -DEND=4 -DIDS=1 -DTTL=3 -DFAILOVERS=1 -DRECONNECTS -DGRACE -DREVOCATIONS=1"
+holds  push-shared-permits "-DPUSHES -DLIMITS=222 -DINSTANCES=3 -DIDS=1 -DEND=2"
+holds  push-shared-readers "-DPUSHES -DLIMITS=90 -DEND=4 -DIDS=1 -DREVOCATIONS=1 -DNOTIFIES -DREORDERING"
+holds  push-shared-clock-step "-DPUSHES -DLIMITS=90 -DEND=3 -DTTL=3 -DCLOCK_STEP -DNO_TIMEOUTS"
+breaks granted-ttl 1
+breaks open-request 1
+holds  push-shared-failover "-DPUSHES -DLIMITS=90 -DEND=3 -DIDS=1 -DTTL=3 -DFAILOVERS=1 -DRECONNECTS -DGRACE"
+
 ((unexpected == 0)) && echo "All as expected" || echo "$unexpected unexpected results"
 exit $((unexpected > 0))

@@ -72,6 +72,23 @@ bool mustPoll[INSTANCES];
 byte idle;                                /* ticks for which the lock has had room for its waiters */
 #endif
 
+/*
+ * With PUSHES, the notification of a handover also carries the grant. It can be delivered at any time, any number of times or never.
+ * The secret of a request is its send time, so the requests of one tick share a secret, which only adds behaviour. 0 matches nothing.
+ */
+#ifdef PUSHES
+byte entrySecret[INSTANCES * IDS];        /* Redis: the secret in each queue entry, by id - 1 */
+byte pushedSecret[INSTANCES * IDS], pushedToken[INSTANCES * IDS], pushedTtl[INSTANCES * IDS];  /* the network, by id - 1 */
+byte requestedAt[INSTANCES];              /* the instances: when the latest request was sent, or 0 if it accepts no notification */
+#endif
+#ifdef UNCOUNTED
+bool isUncounted;                         /* PUBLISH does not count the last instance, which may still receive the message */
+#define IS_COUNTED(id)  (!isUncounted || OWNER(id) != INSTANCES - 1)
+#endif
+#ifdef RECONNECTS
+bool mustRestore[INSTANCES];              /* the lease predates the failover, and no renewal has been confirmed since */
+#endif
+
 /* Ghost state, used only by the properties */
 bool hasLostData;
 bool hasJoinedOldGroup;                   /* a request has received the token of a group that data loss brought back */
@@ -196,6 +213,9 @@ inline find_in_queue() {
 inline dequeue(position) {
   i = position;
   seenAt[queue[i] - 1] = 0;
+#ifdef PUSHES
+  entrySecret[queue[i] - 1] = 0;
+#endif
   do :: i + 1 < queueLength -> queue[i] = queue[i + 1]; i++ :: else -> break od;
   queue[i] = 0; queueLength--
 }
@@ -207,19 +227,42 @@ inline dequeue(position) {
 #define IS_ELIGIBLE(id)  SEEN(id)
 #endif
 
+#ifdef PUSHES
+hidden byte secret;
+inline push(grantee) {
+  pushedSecret[grantee - 1] = secret; pushedToken[grantee - 1] = lockToken; pushedTtl[grantee - 1] = until - now
+}
+#endif
+
 /* Grants the lock to the waiters in order, until one has no room. The requester needs no notification. */
 inline hand_over(requester) {
   do
   :: queueLength && (HAS_ROOM(queue[0]) || (lock == GROUP && !IS_ELIGIBLE(queue[0]))) ->
      first = queue[0]; until = seenAt[first - 1] + TTL;
      PROPERTY(7, !IS_ELIGIBLE(first) || ALIVE(OWNER(first)) || SEEN(first));
+#ifdef PUSHES
+     secret = entrySecret[first - 1];
+#endif
      if
+#ifdef UNCOUNTED
+     :: IS_ELIGIBLE(first) && first != requester && !IS_COUNTED(first) ->
+        dequeue(0);
+#ifdef WITHOUT_PROBE                      /* Rule: Redis tests for a departed waiter first, and never takes a published grant back. */
+        if :: !lock -> grant(first); push(first); free_lock() :: else fi;
+#endif
+        skip
+     :: IS_ELIGIBLE(first) && (first == requester || IS_COUNTED(first)) ->
+#else
      :: IS_ELIGIBLE(first) ->
+#endif
         dequeue(0);
         if :: !lock -> grant((LIMIT(OWNER(first)) -> GROUP : first)) :: else fi;
         if :: lock == GROUP -> join(first, until); hasJoinedOldGroup = hasJoinedOldGroup || lockToken != newestToken :: else fi;
         PROPERTY(2, !hasJoinedOldGroup || hasLostData);
         if :: first != requester -> notify(first) :: else fi;
+#ifdef PUSHES                             /* The grant lasts only for the rest of the entry's TTL. */
+        if :: first != requester -> push(first); lockExpires = (lock == GROUP -> 0 : until) :: else fi;
+#endif
 #ifdef WITHOUT_FULL_HANDOVER              /* Rule: a handover serves every waiter that has room, not only the first. */
         break;
 #endif
@@ -234,12 +277,18 @@ inline hand_over(requester) {
 inline enqueue() {
   find_in_queue();
   if :: k == queueLength -> queue[k] = id; queueLength++ :: else fi;
+#ifdef PUSHES
+  entrySecret[id - 1] = sentAt;
+#endif
   seenAt[id - 1] = now
 }
 
 inline acquire(n) {
   /* The live waiter at the head of the queue, which this request must not overtake. */
   ahead = (lock != id && !IS_MEMBER(id) && queueLength && queue[0] != id && SEEN(queue[0]) -> queue[0] : 0);
+#ifdef UNCOUNTED
+  ahead = (ahead && IS_COUNTED(ahead) -> ahead : 0);
+#endif
   if
   :: lock == id ->
 #ifndef WITHOUT_NEW_TTL                   /* Rule: a request by the holder restarts the TTL. */
@@ -353,6 +402,9 @@ inline execute(n) {
 
 inline send_acquire(n) {
   commands[n]!ACQUIRE,currentId[n],now,0;
+#ifdef PUSHES
+  requestedAt[n] = now;
+#endif
 #ifdef PROMPT
   mustPoll[n] = false
 #endif
@@ -361,6 +413,12 @@ inline send_acquire(n) {
 inline send_release(n) {
   printf("@%d instance %d releases id %d\n", now, n, currentId[n]);
   commands[n]!RELEASE,currentId[n],0,0;
+#if defined(PUSHES) && !defined(WITHOUT_OPEN_REQUEST)  /* Rule: a request that has been released accepts no notification. */
+  requestedAt[n] = 0;
+#endif
+#ifdef RECONNECTS
+  mustRestore[n] = false;
+#endif
   currentId[n] = 0; token[n] = 0; validUntil[n] = 0
 }
 
@@ -376,6 +434,9 @@ inline start_lease(n) {
      token[n] = messageToken; validUntil[n] = LEASE_START + TTL;
      printf("@%d instance %d holds the lock until %d, id %d, token %d\n", now, n, validUntil[n], id, messageToken);
      count_valid();
+#ifdef RECONNECTS
+     PROPERTY(11, j == 1 || j <= room);
+#endif
      PROPERTY(1, j == 1 || j <= room || hasLostData);
 #ifdef PROMPT
      idle = 0;
@@ -392,6 +453,9 @@ inline start_lease(n) {
 }
 
 inline extend(n) {
+#ifdef RECONNECTS
+  mustRestore[n] = false;
+#endif
   if
   :: sentAt + TTL > validUntil[n] ->
 #ifndef WITHOUT_EXPIRY                    /* Rule: nothing extends an expired lease. */
@@ -423,7 +487,36 @@ inline receive(n) {
   check_abandoned_grant()
 }
 
-/* Rule: a notification only triggers a request, whose reply confirms the grant. */
+#ifdef PUSHES
+/* Rule: a notification grants the lock only if it repeats the secret of the latest request. */
+#ifdef WITHOUT_SECRET
+#define HAS_SECRET(n, id)  true
+#else
+#define HAS_SECRET(n, id)  (pushedSecret[(id) - 1] == requestedAt[n])
+#endif
+/* Rule: the lease is dated from when that request was sent. */
+#ifdef WITHOUT_REQUEST_TIME
+#define PUSHED_START(n)  now
+#else
+#define PUSHED_START(n)  requestedAt[n]
+#endif
+/* Rule: it lasts no longer than the TTL that Redis has granted. */
+#ifdef WITHOUT_GRANTED_TTL
+#define PUSHED_END(n, id)  (PUSHED_START(n) + TTL)
+#else
+#define PUSHED_END(n, id)  (PUSHED_START(n) + pushedTtl[(id) - 1])
+#endif
+#define LATEST_ID(n)  ((n) * IDS + idsUsed[n])
+#define ACCEPTS_PUSH(n)  (requestedAt[n] && !token[n] && !IS_REQUESTING(n) && HAS_CAPACITY(n) && pushedToken[LATEST_ID(n) - 1] && \
+                          HAS_SECRET(n, LATEST_ID(n)) && now < PUSHED_END(n, LATEST_ID(n)))
+inline on_push(n) {
+  id = LATEST_ID(n); currentId[n] = id; messageToken = pushedToken[id - 1]; sentAt = PUSHED_END(n, id) - TTL;
+  printf("@%d instance %d accepts the grant in a notification, id %d\n", now, n, id);
+  start_lease(n)
+}
+#endif
+
+/* Rule: any other notification only triggers a request, whose reply confirms the grant. */
 inline on_notification(n) {
   id = n * IDS + 1;
   do :: !(notifications[n] & BIT(id)) -> id++ :: else -> break od;
@@ -475,6 +568,9 @@ active [INSTANCES] proctype Instance() {
   :: d_step { ALIVE(SELF) && MAY_RELEASE(SELF) && HAS_CAPACITY(SELF) -> send_release(SELF); check_abandoned_grant() }
   :: d_step { ALIVE(SELF) && nempty(replies[SELF]) -> replies[SELF]?kind,id,sentAt,messageToken; receive(SELF) }
   :: d_step { ALIVE(SELF) && notifications[SELF] && HAS_CAPACITY(SELF) -> on_notification(SELF) }
+#ifdef PUSHES
+  :: d_step { ALIVE(SELF) && ACCEPTS_PUSH(SELF) -> on_push(SELF) }
+#endif
   od
 }
 
@@ -482,9 +578,17 @@ active [INSTANCES] proctype Instance() {
 
 #define CLIENT (_pid - INSTANCES)         /* the instance that uses this connection */
 
+/* With RECONNECTS, the grace period or head start is long enough: requests wait until every holder has renewed or lost its lease. */
+#define IS_RESTORING(n)  (mustRestore[n] && VALID(n))
+#define IS_DELAYED(n)  (commands[n]?[ACQUIRE,_,_,_] && (IS_RESTORING(0) || IS_RESTORING(1) || IS_RESTORING(INSTANCES - 1)))
+
 active [INSTANCES] proctype Connection() {
   do
+#ifdef RECONNECTS
+  :: d_step { len(commands[CLIENT]) && !IS_DELAYED(CLIENT) -> commands[CLIENT]?kind,id,sentAt,messageToken; execute(CLIENT) }
+#else
   :: d_step { nempty(commands[CLIENT]) -> commands[CLIENT]?kind,id,sentAt,messageToken; execute(CLIENT) }
+#endif
 #ifdef LOSSES                             /* A release is retried until confirmed, so it can be late or execute twice. */
   :: d_step { commands[CLIENT]?[RELEASE,_,_,_] -> commands[CLIENT]?kind,id,sentAt,messageToken; execute(CLIENT); commands[CLIENT]!RELEASE,id,0,0 }
   :: d_step { nempty(commands[CLIENT]) && !commands[CLIENT]?[RELEASE,_,_,_] -> commands[CLIENT]?kind,id,sentAt,messageToken }
@@ -514,6 +618,9 @@ inline tick() {
   do
   :: i < INSTANCES ->
      if :: validUntil[i] <= now -> validUntil[i] = 0 :: else fi;
+#ifdef PUSHES
+     if :: requestedAt[i] + TTL <= now -> requestedAt[i] = 0 :: else fi;
+#endif
      clear_stale_times(commands[i]);
      clear_stale_times(replies[i]);
      i++
@@ -521,7 +628,12 @@ inline tick() {
   od;
   i = 0;
   do
-  :: i < INSTANCES * IDS -> if :: seenAt[i] + TTL <= now -> seenAt[i] = 0 :: else fi; i++
+  :: i < INSTANCES * IDS -> if :: seenAt[i] + TTL <= now -> seenAt[i] = 0 :: else fi;
+#ifdef PUSHES
+     if :: entrySecret[i] + TTL <= now -> entrySecret[i] = 0 :: else fi;
+     if :: pushedSecret[i] + TTL <= now -> pushedSecret[i] = 0 :: else fi;
+#endif
+     i++
   :: else -> break
   od;
   check_abandoned_grant()
@@ -572,10 +684,62 @@ active proctype Crash() {
 }
 #endif
 
+#ifdef UNCOUNTED
+active proctype Subscription() {
+  d_step { printf("@%d PUBLISH no longer counts instance %d\n", now, INSTANCES - 1); isUncounted = true }
+}
+#endif
+
+#ifdef FORGERY                            /* The forger knows the id and the next token, but no secret. */
+active proctype Forger() {
+  d_step { currentId[0] -> printf("@%d a notification for id %d is forged\n", now, currentId[0]);
+    pushedSecret[currentId[0] - 1] = 0; pushedToken[currentId[0] - 1] = fence + 1; pushedTtl[currentId[0] - 1] = TTL }
+}
+#endif
+
+#ifdef CLOCK_STEP                         /* The step ages the queue entries. The holders are assumed to renew in time. */
+active proctype ClockStep() {
+  d_step { queueLength -> printf("@%d the clock of Redis steps forward\n", now);
+    i = 0; do :: i < INSTANCES * IDS -> if :: seenAt[i] -> seenAt[i]-- :: else fi; i++ :: else -> break od; i = 0 }
+}
+#endif
+
 #if FAILOVERS > 0
 byte failovers, oldLock, oldToken, oldExpires, oldFence, oldQueueLength, oldQueue[INSTANCES * IDS], oldSeenAt[INSTANCES * IDS];
 byte oldMembers, oldMemberUntil[INSTANCES * IDS];
 bool wasRevoked, isReplicated;
+#ifdef PUSHES
+byte oldEntrySecret[INSTANCES * IDS];
+#endif
+
+#ifdef RECONNECTS
+/* The instances replace their connections, on which only notifications can still arrive. A release that was lost is retried. */
+inline reconnect() {
+  i = 0;
+  do
+  :: i < INSTANCES ->
+     do :: nempty(commands[i]) -> commands[i]?kind,id,sentAt,messageToken :: empty(commands[i]) -> break od;
+     do :: nempty(replies[i]) -> replies[i]?kind,id,sentAt,messageToken :: empty(replies[i]) -> break od;
+     mustRestore[i] = VALID(i);
+#ifndef WITHOUT_SAME_CONNECTIONS          /* Rule: a request accepts a notification only while the connections that sent it are live. */
+     requestedAt[i] = 0;
+#endif
+     i++
+  :: else -> break
+  od;
+#ifdef UNCOUNTED
+  isUncounted = false;
+#endif
+  i = 1;
+  do
+  :: i <= INSTANCES * IDS ->
+     if :: (lock == i || IS_MEMBER(i)) && currentId[OWNER(i)] != i -> commands[OWNER(i)]!RELEASE,i,0,0 :: else fi; i++
+  :: else -> break
+  od;
+  skip
+}
+#endif
+
 active proctype Replica() {
   do
   :: d_step { !isReplicated ->
@@ -583,6 +747,9 @@ active proctype Replica() {
        oldLock = lock; oldToken = lockToken; oldExpires = lockExpires; wasRevoked = isRevoked; oldFence = fence;
        oldQueueLength = queueLength; oldMembers = members; i = 0;
        do :: i < INSTANCES * IDS -> oldQueue[i] = queue[i]; oldSeenAt[i] = seenAt[i]; oldMemberUntil[i] = memberUntil[i]; i++ :: else -> break od;
+#ifdef PUSHES
+       i = 0; do :: i < INSTANCES * IDS -> oldEntrySecret[i] = entrySecret[i]; i++ :: else -> break od;
+#endif
        i = 0 }
   :: d_step { failovers < FAILOVERS && now < END ->
        printf("@%d Redis falls back to id %d, fence %d\n", now, oldLock, oldFence);
@@ -590,6 +757,12 @@ active proctype Replica() {
        lock = oldLock; lockToken = oldToken; lockExpires = oldExpires; isRevoked = wasRevoked; fence = oldFence;
        queueLength = oldQueueLength; members = oldMembers; i = 0;
        do :: i < INSTANCES * IDS -> queue[i] = oldQueue[i]; seenAt[i] = oldSeenAt[i]; memberUntil[i] = oldMemberUntil[i]; i++ :: else -> break od;
+#ifdef PUSHES
+       i = 0; do :: i < INSTANCES * IDS -> entrySecret[i] = oldEntrySecret[i]; i++ :: else -> break od;
+#endif
+#ifdef RECONNECTS
+       reconnect();
+#endif
        tick() }
   od
 }
