@@ -100,7 +100,7 @@ class NetworkFaultTests {
 		}
 	}
 
-	/** A notification only makes the instance query Redis. */
+	/** A notification without the secret only makes the instance query Redis. */
 	@Test
 	void forgedNotificationsHaveNoEffect() throws Exception {
 		Lease lease = this.direct.lock("orders").acquire();

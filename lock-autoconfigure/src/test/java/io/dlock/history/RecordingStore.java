@@ -37,6 +37,13 @@ public final class RecordingStore extends ForwardingStore {
 			if (result instanceof AcquireResult.Granted granted) {
 				confirmed(request.id(), granted.token(), sentAt, request.ttl());
 			}
+			if (result instanceof AcquireResult.Queued queued && queued.handover() != null) {
+				return queued.withHandover(queued.handover().thenApply((handover) -> {
+					confirmed(request.id(), handover.token(), sentAt,
+							(handover.ttl().compareTo(request.ttl()) < 0) ? handover.ttl() : request.ttl());
+					return handover;
+				}));
+			}
 			return result;
 		});
 	}

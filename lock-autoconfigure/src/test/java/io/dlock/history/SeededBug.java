@@ -9,6 +9,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import io.dlock.LockHolder;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.GrantId;
+import io.dlock.internal.store.Handover;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.LockStore.AcquireRequest;
 import io.dlock.internal.store.LockStore.ReleaseRequest;
@@ -30,6 +31,9 @@ public enum SeededBug {
 
 	/** A waiter relies on notifications and never polls. */
 	WAKE_UP_BY_PUSH_ONLY,
+
+	/** A waiter ignores that a handover has granted less than the requested TTL. */
+	HANDOVER_WITH_FULL_TTL,
 
 	/** A grant whose reply was lost is not released. */
 	NO_CLEAN_UP_AFTER_A_TIMEOUT;
@@ -85,6 +89,20 @@ public enum SeededBug {
 					return super.acquire(request).thenApply((result) -> {
 						if (result instanceof AcquireResult.Queued now && now.notified()) {
 							this.queued.put(request.id(), now);
+						}
+						return result;
+					});
+				}
+
+			};
+			case HANDOVER_WITH_FULL_TTL -> new ForwardingStore(store) {
+
+				@Override
+				public CompletionStage<AcquireResult> acquire(AcquireRequest request) {
+					return super.acquire(request).thenApply((result) -> {
+						if (result instanceof AcquireResult.Queued queued && queued.handover() != null) {
+							return queued.withHandover(queued.handover()
+								.thenApply((handover) -> new Handover(handover.token(), request.ttl())));
 						}
 						return result;
 					});

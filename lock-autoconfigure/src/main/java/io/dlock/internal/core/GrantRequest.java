@@ -28,6 +28,9 @@ final class GrantRequest {
 	/** Whether a command has been sent and its response is outstanding. */
 	private boolean inFlight;
 
+	/** The number of commands that have been sent, which identifies the latest one. */
+	private long commandCount;
+
 	/** Whether the outstanding response may be stale, which requires a resend. */
 	private boolean resendNeeded;
 
@@ -76,6 +79,10 @@ final class GrantRequest {
 		return this.inFlight;
 	}
 
+	long commandCount() {
+		return this.commandCount;
+	}
+
 	@Nullable Throwable failure() {
 		return this.failure;
 	}
@@ -102,6 +109,7 @@ final class GrantRequest {
 
 	void onSent() {
 		this.inFlight = true;
+		this.commandCount++;
 	}
 
 	/** Records that the outstanding response may be stale. */

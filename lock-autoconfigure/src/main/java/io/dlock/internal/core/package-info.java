@@ -25,7 +25,8 @@
  * {@link LockStateMachine} and waits for the waiter to complete.
  * <li><strong>Request.</strong> The state machine sends one {@link GrantRequest} on
  * behalf of all its waiters. If another instance holds the lock, the store queues the
- * request, and the state machine resends it after a notification or a poll delay.
+ * request, and the state machine resends it after a notification or a poll delay, unless
+ * the store delivers the grant as a delayed response.
  * <li><strong>Grant.</strong> The store responds with a {@link Grant}, which belongs to
  * the instance and contains 64 tokens. The first waiter receives a {@link HeldLease} with
  * one of them, which application code holds through a {@link LeaseHandle}.

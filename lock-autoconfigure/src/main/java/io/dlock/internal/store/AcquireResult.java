@@ -1,6 +1,7 @@
 package io.dlock.internal.store;
 
 import java.time.Duration;
+import java.util.concurrent.CompletionStage;
 
 import io.dlock.internal.store.LockStore.AcquireRequest;
 import org.jspecify.annotations.Nullable;
@@ -28,8 +29,22 @@ public sealed interface AcquireResult {
 	 * @param position the 1-based position in the queue
 	 * @param notified whether the store will notify this instance of a handover.
 	 * Otherwise the instance has to poll
+	 * @param handover completes, in place of {@link StoreListener#changed}, if the store
+	 * delivers the grant without a further request. It may never complete, even if the
+	 * lock is handed over, and is {@code null} if the store cannot deliver grants
 	 */
-	record Queued(String holder, Duration remaining, int position, boolean notified) implements AcquireResult {
+	record Queued(String holder, Duration remaining, int position, boolean notified,
+			@Nullable CompletionStage<Handover> handover) implements AcquireResult {
+
+		/** Creates the result of a request that must be resent to receive its grant. */
+		public Queued(String holder, Duration remaining, int position, boolean notified) {
+			this(holder, remaining, position, notified, null);
+		}
+
+		public Queued withHandover(CompletionStage<Handover> handover) {
+			return new Queued(this.holder, this.remaining, this.position, this.notified, handover);
+		}
+
 	}
 
 	/**

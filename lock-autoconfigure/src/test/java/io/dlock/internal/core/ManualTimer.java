@@ -60,7 +60,7 @@ public final class ManualTimer implements Timer {
 	}
 
 	/** Advances the time without running tasks, like a process pause. */
-	void suspend(Duration time) {
+	public void suspend(Duration time) {
 		this.now += time.toNanos();
 	}
 

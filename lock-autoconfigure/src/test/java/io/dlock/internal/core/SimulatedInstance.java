@@ -40,8 +40,7 @@ final class SimulatedInstance {
 		this.simulation = simulation;
 		LockStore memory = simulation.memory().forAnotherInstance();
 		boolean storeBug = bug != null && bug.affectsStore();
-		this.network = new SimulatedNetwork(storeBug ? bug.applyTo(memory) : memory,
-				simulation.conditions().notifies());
+		this.network = new SimulatedNetwork(storeBug ? bug.applyTo(memory) : memory, simulation);
 		LockStore recording = new RecordingStore(this.network, name, simulation::now, simulation::record);
 		RegistrySettings settings = new RegistrySettings(name, Simulation.TTL, Duration.ofSeconds(2));
 		this.registry = new DefaultLockRegistry((bug != null && !storeBug) ? bug.applyTo(recording) : recording,
@@ -73,6 +72,10 @@ final class SimulatedInstance {
 
 	private void offerNetwork(List<Simulation.Step> steps) {
 		boolean lossy = this.simulation.chance(this.simulation.conditions().lossPercent());
+		if (!lossy && this.network.hasCommand()) {
+			// Single steps are rarely fast enough for a notification to carry a grant.
+			steps.add(step("exchanges all messages", this::deliverAll));
+		}
 		if (this.network.hasCommand()) {
 			String command = this.network.nextCommand();
 			steps.add(lossy ? step("loses " + command, this.network::loseCommand)

@@ -1,16 +1,22 @@
 package io.dlock.internal.core;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
+import io.dlock.LockHolder;
 import io.dlock.history.ForwardingStore;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.GrantId;
+import io.dlock.internal.store.Handover;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.LockStore.AcquireRequest;
+import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.ReleaseRequest;
 import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.RenewResult;
@@ -18,7 +24,8 @@ import io.dlock.internal.store.StoreListener;
 
 /**
  * A store behind a simulated network. The test decides when each command, reply and
- * notification arrives, and whether it does. Commands arrive in order.
+ * notification arrives, and whether it does. Commands arrive in order. As in Redis, the
+ * notification of a handover can carry the grant.
  */
 final class SimulatedNetwork extends ForwardingStore {
 
@@ -33,9 +40,15 @@ final class SimulatedNetwork extends ForwardingStore {
 	/** Whether notifications are delivered. Without them, waiters poll. */
 	private final boolean notifies;
 
-	SimulatedNetwork(LockStore store, boolean notifies) {
+	/** The requests to which a notification would deliver the grant. */
+	private final Map<GrantId, QueuedRequest> queuedRequests = new HashMap<>();
+
+	private final Simulation simulation;
+
+	SimulatedNetwork(LockStore store, Simulation simulation) {
 		super(store);
-		this.notifies = notifies;
+		this.simulation = simulation;
+		this.notifies = simulation.conditions().notifies();
 	}
 
 	@Override
@@ -45,7 +58,7 @@ final class SimulatedNetwork extends ForwardingStore {
 			@Override
 			public void changed(GrantId id) {
 				if (SimulatedNetwork.this.notifies) {
-					SimulatedNetwork.this.notifications.add(() -> listener.changed(id));
+					SimulatedNetwork.this.notifications.add(createNotification(id, listener));
 				}
 			}
 
@@ -62,15 +75,44 @@ final class SimulatedNetwork extends ForwardingStore {
 		});
 	}
 
-	@Override
-	public CompletionStage<AcquireResult> acquire(AcquireRequest request) {
-		return isProbe(request.id()) ? super.acquire(request)
-				: send("acquire " + request.id(), () -> super.acquire(request).thenApply(this::withoutNotification));
+	/** A notification that carries a grant is only a hint when it is repeated. */
+	private Runnable createNotification(GrantId id, StoreListener listener) {
+		QueuedRequest request = this.queuedRequests.remove(id);
+		LockStatus status = describe(id.key()).toCompletableFuture().join();
+		LockHolder holder = status.holder();
+		if (request == null || holder == null || !(GrantId.of(holder).equals(id) || status.members().contains(id))) {
+			return () -> listener.changed(id);
+		}
+		Handover handover = new Handover(holder.fencingToken(),
+				Duration.ofNanos(request.expiresAt() - this.simulation.now()));
+		return () -> {
+			if (!request.handover().complete(handover)) {
+				listener.changed(id);
+			}
+		};
 	}
 
-	private AcquireResult withoutNotification(AcquireResult result) {
-		return (result instanceof AcquireResult.Queued place)
-				? new AcquireResult.Queued(place.holder(), place.remaining(), place.position(), this.notifies) : result;
+	@Override
+	public CompletionStage<AcquireResult> acquire(AcquireRequest request) {
+		return isProbe(request.id()) ? super.acquire(request) : send("acquire " + request.id(),
+				() -> super.acquire(request).thenApply((result) -> adapt(request, result)));
+	}
+
+	/**
+	 * Tells a queued request whether it is notified, and lets most receive their grant.
+	 */
+	private AcquireResult adapt(AcquireRequest request, AcquireResult result) {
+		this.queuedRequests.remove(request.id());
+		if (!(result instanceof AcquireResult.Queued place)) {
+			return result;
+		}
+		CompletableFuture<Handover> handover = null;
+		if (this.notifies && this.simulation.chance(75)) {
+			handover = new CompletableFuture<>();
+			this.queuedRequests.put(request.id(),
+					new QueuedRequest(this.simulation.now() + request.ttl().toNanos(), handover));
+		}
+		return new AcquireResult.Queued(place.holder(), place.remaining(), place.position(), this.notifies, handover);
 	}
 
 	@Override
@@ -145,6 +187,9 @@ final class SimulatedNetwork extends ForwardingStore {
 		T result = sent.command.get().toCompletableFuture().join();
 		this.replies.add(() -> sent.reply.complete(result));
 		this.lostReplies.add(sent::timeOut);
+	}
+
+	private record QueuedRequest(long expiresAt, CompletableFuture<Handover> handover) {
 	}
 
 	private record Sent<T>(String what, Supplier<CompletionStage<T>> command, CompletableFuture<T> reply) {

@@ -30,6 +30,9 @@ class SimulationTests {
 
 	private static final int SIMULATIONS = Integer.getInteger("simulations", 500);
 
+	/** The rarest seeded bug shows in about one of a hundred simulations. */
+	private static final int MAX_SEARCHED_SEEDS = 5_000;
+
 	private static final Logger LOG = (Logger) LoggerFactory.getLogger("io.dlock.internal.core");
 
 	/** The log would report the losses and outages of thousands of simulations. */
@@ -80,16 +83,16 @@ class SimulationTests {
 	/** Proves that the simulation can detect bugs. */
 	@ParameterizedTest
 	@CsvSource({ "SET_WITHOUT_NX, EXCLUSION", "RELEASE_WITHOUT_COMPARE, EXCLUSION", "WAKE_UP_BY_PUSH_ONLY, WAITING",
-			"NO_CLEAN_UP_AFTER_A_TIMEOUT, LEFTOVERS", "LIMIT_OFF_BY_ONE, LIMIT" })
+			"NO_CLEAN_UP_AFTER_A_TIMEOUT, LEFTOVERS", "LIMIT_OFF_BY_ONE, LIMIT", "HANDOVER_WITH_FULL_TTL, DEADLINE" })
 	void checkerDetectsSeededBug(SeededBug bug, Rule broken) {
 		assertThat(violationsCausedBy(bug).filter((violation) -> violation.rule() == broken).findFirst())
-			.as("violations caused by %s in %d simulations", bug, SIMULATIONS)
+			.as("violations caused by %s in %d simulations", bug, MAX_SEARCHED_SEEDS)
 			.isPresent();
 	}
 
 	private static Stream<Violation> violationsCausedBy(SeededBug bug) {
-		int sharedPercent = (bug == SeededBug.LIMIT_OFF_BY_ONE) ? 100 : 0;
-		return Stream.iterate(0L, (seed) -> seed < SIMULATIONS, (seed) -> seed + 1)
+		int sharedPercent = (bug == SeededBug.LIMIT_OFF_BY_ONE || bug == SeededBug.HANDOVER_WITH_FULL_TTL) ? 100 : 0;
+		return Stream.iterate(0L, (seed) -> seed < MAX_SEARCHED_SEEDS, (seed) -> seed + 1)
 			.flatMap(
 					(seed) -> new Simulation(seed, new Simulation.Conditions(20, false, true, sharedPercent), bug).run()
 						.stream());

@@ -197,8 +197,8 @@ class AdjacentVersionTests {
 				assertThat(withoutTimes(redis.cli("GET", "dlock:{new}"))).isEqualTo("app:web-2:8 <time>");
 				assertThat(withoutTimes(redis.cli("GET", "dlock:{new}:fence"))).isEqualTo("<time>");
 				assertThat(redis.cli("ZRANGE", "dlock:{new}:queue", "0", "-1")).isEqualTo("app:web-2:9");
-				assertThat(withoutTimes(redis.cli("HGETALL", "dlock:{new}:waiting")))
-					.matches("app:web-2:9\n<time> [01]");
+				assertThat(redis.cli("HGETALL", "dlock:{new}:waiting"))
+					.matches("app:web-2:9\n\\d{13} 1 0 \\p{XDigit}{32}");
 				assertThat(withoutTimes(redis.cli("HGETALL", "dlock:{new}:job"))).isEqualTo("state\n<time> text");
 			}
 			finally {

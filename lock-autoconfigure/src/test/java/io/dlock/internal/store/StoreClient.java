@@ -73,7 +73,7 @@ public final class StoreClient implements AutoCloseable {
 	}
 
 	public AcquireResult sendAcquire(String key, long counter, Duration ttl, @Nullable Duration waited) {
-		return getResult(this.store.acquire(request(key, counter, ttl, waited)));
+		return send(request(key, counter, ttl, waited));
 	}
 
 	/** Requests the lock without entering the queue. */
@@ -91,8 +91,16 @@ public final class StoreClient implements AutoCloseable {
 
 	/** Sends a shared request, which enters the queue if there is no room. */
 	public AcquireResult acquireShared(String key, long counter, Duration ttl, int limit) {
-		return getResult(this.store
-			.acquire(new AcquireRequest(grant(key, counter), ttl, this.maxSeenToken, Duration.ZERO, null, limit)));
+		return send(new AcquireRequest(grant(key, counter), ttl, this.maxSeenToken, Duration.ZERO, null, limit));
+	}
+
+	/** Sends a request, and records the delivery of its grant as a notification. */
+	private AcquireResult send(AcquireRequest request) {
+		AcquireResult result = getResult(this.store.acquire(request));
+		if (result instanceof AcquireResult.Queued queued && queued.handover() != null) {
+			queued.handover().thenRun(() -> this.listener.changed(request.id()));
+		}
+		return result;
 	}
 
 	/** Sends a shared request that does not enter the queue. */

@@ -9,7 +9,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -57,8 +56,8 @@ final class ClusterConnections extends ConnectionSet {
 
 	/** Opens the connections, blocking until they are established. */
 	ClusterConnections(StoreTimer timer, RedisClusterClient client, RedisStoreSettings settings,
-			Duration commandTimeout, Consumer<String> onMessage) {
-		super(timer, commandTimeout, () -> connectPubSub(client), onMessage);
+			Duration commandTimeout, NotificationDispatcher dispatcher) {
+		super(timer, commandTimeout, () -> connectPubSub(client), dispatcher);
 		this.client = client;
 		this.settings = settings;
 		long now = System.nanoTime();

@@ -9,7 +9,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -44,6 +43,8 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	private final Duration commandTimeout;
 
+	private final NotificationDispatcher dispatcher;
+
 	private final Subscription subscription;
 
 	/** Confined to the connector thread. */
@@ -66,10 +67,11 @@ abstract class ConnectionSet implements AutoCloseable {
 	private volatile GracePeriod gracePeriod = GracePeriod.NONE;
 
 	ConnectionSet(StoreTimer timer, Duration commandTimeout,
-			Supplier<StatefulRedisPubSubConnection<String, String>> pubSub, Consumer<String> onMessage) {
+			Supplier<StatefulRedisPubSubConnection<String, String>> pubSub, NotificationDispatcher dispatcher) {
 		this.timer = timer;
 		this.commandTimeout = commandTimeout;
-		this.subscription = new Subscription(this, pubSub, onMessage);
+		this.dispatcher = dispatcher;
+		this.subscription = new Subscription(this, pubSub, (message) -> dispatcher.dispatch(message, !isLost()));
 	}
 
 	// Notifications
@@ -81,6 +83,10 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	final Subscription subscription() {
 		return this.subscription;
+	}
+
+	final NotificationDispatcher dispatcher() {
+		return this.dispatcher;
 	}
 
 	// Commands

@@ -5,7 +5,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.StoreListener;
@@ -291,14 +290,14 @@ final class RedisConnector {
 
 	private ConnectionSet open(@Nullable MasterConfiguration master) {
 		AbstractRedisClient client = this.factory.getRequiredNativeClient();
-		Consumer<String> onMessage = (message) -> ScriptReplies.dispatchNotification(message, this.settings.keys(),
-				this.instanceId, this.listener);
+		NotificationDispatcher dispatcher = new NotificationDispatcher(this.settings.keys(), this.instanceId,
+				this.listener);
 		Duration timeout = this.factory.getClientConfiguration().getCommandTimeout();
 		if (client instanceof RedisClusterClient clusterClient) {
-			return new ClusterConnections(this.timer, clusterClient, this.settings, timeout, onMessage);
+			return new ClusterConnections(this.timer, clusterClient, this.settings, timeout, dispatcher);
 		}
 		RedisURI uri = (this.failover != null && master != null) ? this.failover.uri(master) : null;
-		return new ServerConnections(this.timer, (RedisClient) client, uri, this.settings, timeout, onMessage);
+		return new ServerConnections(this.timer, (RedisClient) client, uri, this.settings, timeout, dispatcher);
 	}
 
 	/**

@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
 
 import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.StoreTimer;
@@ -35,8 +34,8 @@ final class ServerConnections extends ConnectionSet {
 	 * @param uri the server to connect to, or {@code null} for the client's default
 	 */
 	ServerConnections(StoreTimer timer, RedisClient client, @Nullable RedisURI uri, RedisStoreSettings settings,
-			Duration commandTimeout, Consumer<String> onMessage) {
-		super(timer, commandTimeout, () -> connectPubSub(client, uri), onMessage);
+			Duration commandTimeout, NotificationDispatcher dispatcher) {
+		super(timer, commandTimeout, () -> connectPubSub(client, uri), dispatcher);
 		try {
 			this.connection = connect(client, uri);
 			this.replicationBarrier = (settings.minAcks() > 0)

@@ -6,8 +6,8 @@
 -- KEYS[1]  lock      STRING  "<grant id> <first token>", followed by " revoked" if the grant can no longer be renewed.
 --                            The counter 0 marks a retained lock: released, but unavailable until the key expires.
 -- KEYS[2]  queue     ZSET    the ids of the waiting grants, scored by when they started to wait (microseconds)
--- KEYS[3]  waiting   HASH    grant id -> "<expiry of the queue entry (ms)> <1 if its subscription is visible, else 0>",
---                            followed by the limit if the request is shared
+-- KEYS[3]  waiting   HASH    grant id -> "<expiry of the queue entry (ms)> <1 if its subscription is visible, else 0>
+--                            <limit>", followed by the secret of the latest request if it has one
 -- KEYS[4]  fence     STRING  the greatest token issued for this lock (unrelated to the fence table of a database)
 -- KEYS[5]  metadata  HASH    name -> "<token of the writer> <value>"
 -- KEYS[6]  members   ZSET    the ids of the shared grants, scored by their expiry (ms); see group.lua

@@ -26,43 +26,51 @@ local function dequeue(id)
 end
 
 -- Returns the remaining TTL of a queue entry in ms, whether the subscription of its instance is visible to this
--- server, and its limit. Each request of the waiter resets the TTL, so an expired entry belongs to a waiter that has
--- crashed.
+-- server, its limit, and its secret or ''. Each request of the waiter resets the TTL, so an expired entry belongs to a
+-- waiter that has crashed.
 local function read_entry(id)
-  local expires_at, visible, limit = string.match(redis.call('HGET', WAITING, id) or '0 0', '^(%d+) (%d) ?(%d*)')
-  return expires_at - NOW_MILLIS, visible == '1', tonumber(limit) or 0
+  local entry = redis.call('HGET', WAITING, id) or '0 0'
+  local expires_at, visible, limit, secret = string.match(entry, '^(%d+) (%d) ?(%d*) ?(%x*)')
+  return expires_at - NOW_MILLIS, visible == '1', tonumber(limit) or 0, secret
 end
 
--- Prompts an instance to check the state of its grant. Returns the number of subscribers that received the message, or
--- an error if publishing is not permitted.
-local function notify(id)
-  local instance, counter = string.match(id, '^(.*):(%d+)$')
-  local key_prefix = string.match(LOCK, '^[^{]*')
-  return redis.pcall('PUBLISH', key_prefix .. 'grants:' .. instance, counter .. ' ' .. LOCK)
+-- Sends a message to the instance of a grant. Returns the number of subscribers that this server has counted, or an
+-- error if publishing is not permitted.
+local function publish(id, message)
+  return redis.pcall('PUBLISH', string.match(LOCK, '^[^{]*') .. 'grants:' .. string.match(id, '^(.*):'), message)
 end
 
--- Notifies a waiter, and returns false if that proves that its instance has disconnected.
-local function notify_if_connected(id, subscription_visible)
-  local receivers = notify(id)
-  return receivers ~= 0 or not subscription_visible
+-- Prompts an instance to check the state of its grant, unless the prefix delivers the grant itself.
+local function notify(id, prefix)
+  publish(id, (prefix or '') .. string.match(id, '%d+$') .. ' ' .. LOCK)
+end
+
+-- Returns whether the instance of a waiter has disconnected, by sending it a message that it ignores. The notification
+-- cannot serve as this test: a replica delivers messages that its master does not count, so a grant that has been
+-- published must never be taken back.
+local function has_departed(id, subscription_visible)
+  return subscription_visible and publish(id, 'probe') == 0
 end
 
 -- Grants the lock to the live waiters in order, until one has no room. A grant lasts for the remaining TTL of the queue
--- entry, until the waiter claims it with its next request.
+-- entry, until the waiter renews it or claims it with its next request. The notification comes last, because Redis does
+-- not roll back a script that fails.
 local function hand_over()
   local id = redis.call('ZRANGE', QUEUE, 0, 0)[1]
   while id do
-    local ttl, subscription_visible, limit = read_entry(id)
+    local ttl, subscription_visible, limit, secret = read_entry(id)
     if ttl > 0 and not has_room(limit) then
       return
     end
     dequeue(id) -- before the grant, in case Redis is out of memory
-    if ttl > 0 and (id == GRANT_ID or notify_if_connected(id, subscription_visible)) then
+    if ttl > 0 and (id == GRANT_ID or not has_departed(id, subscription_visible)) then
+      local token = limit == 0 and grant(id, ttl) or grant_shared(id, ttl)
+      if id ~= GRANT_ID then
+        notify(id, secret ~= '' and string.format('granted %s %.0f %.0f ', secret, token, ttl))
+      end
       if limit == 0 then
-        grant(id, ttl)
         return
       end
-      grant_shared(id, ttl)
     end
     id = redis.call('ZRANGE', QUEUE, 0, 0)[1]
   end

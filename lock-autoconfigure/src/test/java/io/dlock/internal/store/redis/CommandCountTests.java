@@ -4,9 +4,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
+import io.dlock.event.LockEvent;
+import io.dlock.event.LockListeningEvent;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.RegistrySettings;
 import io.dlock.testing.CommandRecorder;
@@ -24,11 +27,14 @@ import static org.awaitility.Awaitility.await;
  */
 class CommandCountTests extends RedisTestSupport {
 
+	private final List<LockEvent> events = new CopyOnWriteArrayList<>();
+
 	private DefaultLockRegistry locks;
 
 	@BeforeEach
 	void startRegistryAndLoadScripts() {
-		this.locks = new DefaultLockRegistry(store(), new RegistrySettings("app", LONG_TTL, TEN_SECONDS), List.of());
+		this.locks = new DefaultLockRegistry(store(), new RegistrySettings("app", LONG_TTL, TEN_SECONDS),
+				List.of(this.events::add));
 		this.locks.start();
 		this.locks.obtain("other").call(() -> "done");
 	}
@@ -72,7 +78,7 @@ class CommandCountTests extends RedisTestSupport {
 
 	@ParameterizedTest
 	@ValueSource(ints = { 1, 3, 200 })
-	void freePermitTakesTwoCommandsAndContendedOneThree(int permits) throws InterruptedException {
+	void permitTakesTwoCommandsEvenIfContended(int permits) throws InterruptedException {
 		DistributedLock semaphore = this.locks.obtainSemaphore(KEY, permits);
 		List<Lease> held = new ArrayList<>();
 		while (held.size() < permits - 1) {
@@ -81,10 +87,10 @@ class CommandCountTests extends RedisTestSupport {
 		try (CommandRecorder recorder = this.server.record()) {
 			Lease free = semaphore.acquire();
 			CompletableFuture<Lease> contended = semaphore.acquireAsync();
-			await().until(() -> cliLong("ZCARD", QUEUE) == 1);
+			await().until(() -> this.events.stream().anyMatch(LockListeningEvent.class::isInstance));
 			free.close();
 			contended.join().close();
-			assertThat(requests(recorder)).hasSize(2 + 3);
+			assertThat(requests(recorder)).hasSize(2 + 2);
 		}
 		held.forEach(Lease::close);
 	}

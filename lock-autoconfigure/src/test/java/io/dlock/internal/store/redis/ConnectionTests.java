@@ -352,7 +352,9 @@ class ConnectionTests extends RedisTestSupport {
 			StoreClient waiter = StoreClient.start("app:waiter", store(splitting));
 			StoreClient one = start("app:one");
 			one.acquire(KEY, 1, LONG_TTL);
-			assertThat(waiter.queue(KEY, 1, LONG_TTL).notified()).isTrue();
+			AcquireResult.Queued queued = waiter.queue(KEY, 1, LONG_TTL);
+			assertThat(queued.notified()).isTrue();
+			assertThat(queued.handover()).as("grants are not accepted from another server").isNull();
 			one.release(KEY, 1);
 			waiter.awaitNotification(KEY, 1);
 			assertThat(this.server.cli("GET", LOCK)).startsWith("app:waiter:1 ");

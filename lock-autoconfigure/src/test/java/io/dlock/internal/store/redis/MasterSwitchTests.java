@@ -8,6 +8,7 @@ import java.util.stream.Stream;
 
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.GrantId;
+import io.dlock.internal.store.Handover;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.LockStore.AcquireRequest;
 import io.dlock.internal.store.LockStore.RenewRequest;
@@ -408,6 +409,35 @@ class MasterSwitchTests extends RedisTestSupport {
 		announceSentinel("f", 3);
 		await().untilAsserted(
 				() -> assertThat(this.server.cli("PUBSUB", "CHANNELS")).contains("dlock:grants:" + client.id()));
+	}
+
+	/**
+	 * The new master has the waiter's entry, but may have missed a handover to another
+	 * instance, which has yet to restore its lock.
+	 */
+	@Test
+	void requestThatWasSentToFormerMasterAcceptsNoGrantFromNewOne() {
+		start("holder").acquire(KEY, 1, LONG_TTL);
+		StoreClient waiter = connect("a");
+		CompletionStage<Handover> handover = waiter.queue(KEY, 1, LONG_TTL).handover();
+		replicate();
+		announceFailover(0, 1, 2);
+		awaitSwitch(waiter);
+		StoreClient.start("holder", store(closeAfterTest(TestConnectionFactories.to(this.promoted)))).release(KEY, 1);
+		waiter.awaitNotification(KEY, 1);
+		assertThat(this.promoted.lock(KEY)).startsWith("a:1 ");
+		assertThat(handover).isNotDone();
+	}
+
+	@Test
+	void notificationCarriesGrantWithSentinel() {
+		StoreClient holder = start("holder");
+		holder.acquire(KEY, 1, LONG_TTL);
+		CompletionStage<Handover> handover = connect("a").queue(KEY, 1, LONG_TTL).handover();
+		holder.release(KEY, 1);
+		assertThat(handover).succeedsWithin(LONG_TTL)
+			.extracting(Handover::token)
+			.isEqualTo(holder.holder(KEY).orElseThrow().fencingToken());
 	}
 
 	/** Sends the lagging sentinel the hello message of another sentinel. */
