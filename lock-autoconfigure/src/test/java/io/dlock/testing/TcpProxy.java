@@ -2,22 +2,24 @@ package io.dlock.testing;
 
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 
 /**
- * A TCP proxy that simulates network faults between clients and a server.
+ * A TCP proxy that simulates network faults and latency between clients and a server.
  */
 public final class TcpProxy implements AutoCloseable {
 
@@ -195,22 +197,61 @@ public final class TcpProxy implements AutoCloseable {
 
 	private void pump(Socket from, Socket to, Direction direction) {
 		byte[] buffer = new byte[16_384];
+		// Another thread waits for the delay, so that the next bytes are read on arrival.
+		ExecutorService delayed = null;
 		try {
 			InputStream in = from.getInputStream();
-			OutputStream out = to.getOutputStream();
 			for (int length = in.read(buffer); length >= 0; length = in.read(buffer)) {
-				if (direction.awaitForwarding(from) && !this.brokenSubscriptions.contains(from)) {
-					out.write(buffer, 0, length);
-					if (SUBSCRIBED.matcher(new String(buffer, 0, length, StandardCharsets.ISO_8859_1)).find()) {
-						this.subscriptions.add(from);
-						applySubscriptionFault(from);
-					}
+				long delayNanos = direction.delayNanos;
+				long dueAt = System.nanoTime() + delayNanos;
+				byte[] bytes = Arrays.copyOf(buffer, length);
+				if (delayed == null && delayNanos == 0) {
+					forward(bytes, from, to, direction);
+					continue;
+				}
+				if (delayed == null) {
+					delayed = Executors.newSingleThreadExecutor((work) -> newThread("delay", work));
+				}
+				delayed.execute(() -> {
+					parkUntil(dueAt);
+					forward(bytes, from, to, direction);
+				});
+			}
+		}
+		catch (IOException ex) {
+			// The connection was cut, or closed by one of its ends.
+		}
+		if (delayed == null) {
+			disconnect(from, to);
+		}
+		else {
+			delayed.execute(() -> disconnect(from, to));
+			delayed.shutdown();
+		}
+	}
+
+	private static void parkUntil(long nanoTime) {
+		for (long left = nanoTime - System.nanoTime(); left > 0; left = nanoTime - System.nanoTime()) {
+			LockSupport.parkNanos(left);
+		}
+	}
+
+	private void forward(byte[] bytes, Socket from, Socket to, Direction direction) {
+		try {
+			if (direction.awaitForwarding(from) && !this.brokenSubscriptions.contains(from)) {
+				to.getOutputStream().write(bytes);
+				if (SUBSCRIBED.matcher(new String(bytes, StandardCharsets.ISO_8859_1)).find()) {
+					this.subscriptions.add(from);
+					applySubscriptionFault(from);
 				}
 			}
 		}
 		catch (IOException | InterruptedException ex) {
-			// The connection was cut, or closed by one of its ends.
+			disconnect(from, to);
 		}
+	}
+
+	private void disconnect(Socket from, Socket to) {
 		if (this.brokenSubscriptions.contains(from)) {
 			return;
 		}
@@ -221,9 +262,13 @@ public final class TcpProxy implements AutoCloseable {
 	}
 
 	private static void start(String name, Runnable work) {
+		newThread(name, work).start();
+	}
+
+	private static Thread newThread(String name, Runnable work) {
 		Thread thread = new Thread(work, "proxy-" + name);
 		thread.setDaemon(true);
-		thread.start();
+		return thread;
 	}
 
 	private static void closeQuietly(AutoCloseable closeable) {
@@ -249,12 +294,12 @@ public final class TcpProxy implements AutoCloseable {
 	/** Controls the traffic in one direction of all connections. */
 	public static final class Direction {
 
-		/** This and the following fields are guarded by {@code this}. */
+		private volatile long delayNanos;
+
+		/** This and the following field are guarded by {@code this}. */
 		private boolean holding;
 
 		private boolean dropping;
-
-		private Duration delay = Duration.ZERO;
 
 		/** Holds back all bytes until {@link TcpProxy#resume} or a closed connection. */
 		public synchronized void hold() {
@@ -268,9 +313,9 @@ public final class TcpProxy implements AutoCloseable {
 			this.dropping = true;
 		}
 
-		/** Delays all bytes by this time. */
-		public synchronized void delay(Duration delay) {
-			this.delay = delay;
+		/** Delays all bytes by this time from their arrival, as a long cable would. */
+		public void delay(Duration delay) {
+			this.delayNanos = delay.toNanos();
 		}
 
 		private synchronized void resume() {
@@ -278,32 +323,18 @@ public final class TcpProxy implements AutoCloseable {
 				throw new IllegalStateException("Bytes were dropped. Call cut() before resume()");
 			}
 			this.holding = false;
-			this.delay = Duration.ZERO;
+			this.delayNanos = 0;
 			notifyAll();
 		}
 
 		/**
 		 * Blocks while traffic is held back, and returns whether to forward the data.
 		 */
-		private boolean awaitForwarding(Socket from) throws InterruptedException {
-			awaitDelay();
-			synchronized (this) {
-				while (this.holding && !from.isClosed()) {
-					wait(TimeUnit.SECONDS.toMillis(1));
-				}
-				return !this.dropping && !from.isClosed();
+		private synchronized boolean awaitForwarding(Socket from) throws InterruptedException {
+			while (this.holding && !from.isClosed()) {
+				wait(TimeUnit.SECONDS.toMillis(1));
 			}
-		}
-
-		private void awaitDelay() {
-			long nanos;
-			synchronized (this) {
-				nanos = this.delay.toNanos();
-			}
-			long until = System.nanoTime() + nanos;
-			for (long left = nanos; left > 0; left = until - System.nanoTime()) {
-				LockSupport.parkNanos(this, left);
-			}
+			return !this.dropping && !from.isClosed();
 		}
 
 	}
