@@ -31,6 +31,13 @@
 			<groupId>io.dlock</groupId>
 			<artifactId>dlock-spring-boot-starter-jdbc</artifactId>
 		</dependency>
+		<!-- The TCP proxy of the fault tests, which adds the network delay. -->
+		<dependency>
+			<groupId>io.dlock</groupId>
+			<artifactId>dlock-spring-boot-autoconfigure</artifactId>
+			<version>${project.version}</version>
+			<type>test-jar</type>
+		</dependency>
 		<dependency>
 			<groupId>org.springframework.boot</groupId>
 			<artifactId>spring-boot-starter-jdbc</artifactId>

@@ -1,17 +1,21 @@
 package io.dlock.benchmarks;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 import com.zaxxer.hikari.HikariDataSource;
 import io.dlock.LockRegistry;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.provider.jdbctemplate.JdbcTemplateLockProvider;
+import org.jspecify.annotations.Nullable;
 import org.openjdk.jmh.annotations.Benchmark;
 import org.openjdk.jmh.annotations.BenchmarkMode;
 import org.openjdk.jmh.annotations.Fork;
@@ -48,6 +52,8 @@ import org.springframework.util.Assert;
 @SuppressWarnings("NullAway.Init") // Fields are initialized by JMH
 public class DatabaseLockBenchmark {
 
+	private static final Pattern LOCAL_ADDRESS = Pattern.compile("//127\\.0\\.0\\.1:(\\d+)");
+
 	/** ShedLock is last, because its failed handover ends a run without forks. */
 	@Param({ "dlock", "Spring Integration", "ShedLock" })
 	String library;
@@ -58,16 +64,31 @@ public class DatabaseLockBenchmark {
 	@Param("postgres")
 	String user;
 
+	/** The time that is added to each round trip. */
+	@Param("0")
+	int delayMicros;
+
+	private @Nullable NetworkDelay delay;
+
 	private LockClient locks;
 
 	@Setup
-	public void open() {
+	public void open() throws IOException {
+		if (this.delayMicros > 0) {
+			Matcher address = LOCAL_ADDRESS.matcher(this.url);
+			Assert.state(address.find(), "A network delay requires a URL that contains //127.0.0.1:<port>");
+			this.delay = new NetworkDelay(Integer.parseInt(address.group(1)), this.delayMicros);
+			this.url = address.replaceFirst("//127.0.0.1:" + this.delay.port());
+		}
 		this.locks = connect();
 	}
 
 	@TearDown
 	public void close() {
 		this.locks.close();
+		if (this.delay != null) {
+			this.delay.close();
+		}
 	}
 
 	@Benchmark

@@ -7,7 +7,10 @@ import org.openjdk.jmh.annotations.Fork;
 import org.openjdk.jmh.annotations.Measurement;
 import org.openjdk.jmh.annotations.Mode;
 import org.openjdk.jmh.annotations.OutputTimeUnit;
+import org.openjdk.jmh.annotations.Param;
+import org.openjdk.jmh.annotations.Scope;
 import org.openjdk.jmh.annotations.Setup;
+import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.TearDown;
 import org.openjdk.jmh.annotations.Warmup;
 
@@ -15,13 +18,18 @@ import org.openjdk.jmh.annotations.Warmup;
  * Base class for benchmarks that connect a library to a dedicated Redis server. The
  * iterations are short because the {@code run} script executes several rounds.
  */
+@State(Scope.Benchmark)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.MICROSECONDS)
 @Fork(1)
 @Warmup(iterations = 1, time = 3)
 @Measurement(iterations = 1, time = 2)
 @SuppressWarnings("NullAway.Init") // Fields are initialized by JMH
-abstract class LockBenchmark {
+public abstract class LockBenchmark {
+
+	/** The time that is added to each round trip. */
+	@Param("0")
+	int delayMicros;
 
 	RedisServer redis;
 
@@ -31,7 +39,7 @@ abstract class LockBenchmark {
 
 	@Setup
 	public void connect() throws Exception {
-		this.redis = new RedisServer();
+		this.redis = new RedisServer(this.delayMicros);
 		this.locks = library().connect(this.redis.port());
 		// Some libraries connect lazily, which must not be measured.
 		this.locks.lock("first");

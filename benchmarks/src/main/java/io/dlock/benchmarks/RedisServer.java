@@ -4,6 +4,8 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * A {@code redis-server} process without persistence, started from the {@code PATH}.
  */
@@ -13,7 +15,13 @@ final class RedisServer implements AutoCloseable {
 
 	private final Process process;
 
-	RedisServer() throws IOException {
+	private final @Nullable NetworkDelay delay;
+
+	/**
+	 * Starts a server.
+	 * @param delayMicros the time to add to each round trip, or 0 to connect directly
+	 */
+	RedisServer(int delayMicros) throws IOException {
 		try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
 			this.port = socket.getLocalPort();
 		}
@@ -25,10 +33,19 @@ final class RedisServer implements AutoCloseable {
 		if (this.process.inputReader().lines().noneMatch((line) -> line.contains("Ready to accept connections"))) {
 			throw new IOException("redis-server did not start");
 		}
+		this.delay = (delayMicros > 0) ? new NetworkDelay(this.port, delayMicros) : null;
 	}
 
+	/** Returns the port to which clients connect. */
 	int port() {
-		return this.port;
+		return (this.delay != null) ? this.delay.port() : this.port;
+	}
+
+	/** Turns the network delay on or off. A warm-up is more effective without it. */
+	void setDelayEnabled(boolean enabled) {
+		if (this.delay != null) {
+			this.delay.setEnabled(enabled);
+		}
 	}
 
 	ProcessHandle process() {
@@ -38,6 +55,9 @@ final class RedisServer implements AutoCloseable {
 	@Override
 	public void close() {
 		this.process.destroyForcibly();
+		if (this.delay != null) {
+			this.delay.close();
+		}
 	}
 
 }

@@ -13,20 +13,18 @@ import java.util.stream.Stream;
 import org.springframework.boot.json.JsonParserFactory;
 
 /**
- * Prints a table and renders a chart from the JSON results of several JMH rounds.
+ * Prints a table from the JSON results of several JMH rounds.
  */
 final class ResultsReport {
 
 	/** A ratio is marked as noisy if it varies by more than this factor across rounds. */
 	private static final double NOISE_THRESHOLD = 1.5;
 
-	private static final String HANDOVER = "ContendedLockBenchmark.processes";
-
 	private static final List<Row> ROWS = List.of(
 			new Row("FreeLockBenchmark.oneThread", "µs", "Acquire and release an uncontended lock"),
 			new Row("FreeLockBenchmark.manyThreads", "µs", "16 threads, one lock each"),
 			new Row("ContendedLockBenchmark.threads", "µs", "16 threads, the same lock"),
-			new Row(HANDOVER, "µs", "Hand over a lock to a waiting process"),
+			new Row("ContendedLockBenchmark.processes", "µs", "Hand over a lock to a waiting process"),
 			new Row("HeldLocksBenchmark.hold:acquireMillis", "ms", "Acquire 10,000 locks in one thread"),
 			new Row("HeldLocksBenchmark.hold:clientMillis", "ms", "Hold them for 10 s: client CPU time"),
 			new Row("HeldLocksBenchmark.hold:redisMillis", "ms", "Hold them for 10 s: Redis CPU time"));
@@ -34,16 +32,12 @@ final class ResultsReport {
 	/** The scores of each round, keyed by metric and library. */
 	private final List<Map<String, Double>> rounds = new ArrayList<>();
 
-	/**
-	 * Prints the table and writes the chart to the directory of the first file.
-	 */
 	public static void main(String[] files) throws IOException {
 		ResultsReport report = new ResultsReport();
 		for (String file : files) {
 			report.read(Files.readString(Path.of(file)));
 		}
 		report.printTable();
-		Files.writeString(Path.of(files[0]).resolveSibling("performance.svg"), report.chart());
 	}
 
 	private void read(String json) {
@@ -106,43 +100,6 @@ final class ResultsReport {
 
 	private static double median(double[] sorted) {
 		return (sorted.length > 0) ? sorted[sorted.length / 2] : Double.NaN;
-	}
-
-	/** Renders the handover rate of each library as an SVG bar chart. */
-	private String chart() {
-		StringBuilder chart = new StringBuilder("""
-				<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 760 170' role='img'>
-				<style>
-				text { font: 14px sans-serif; fill: #24292f; }
-				rect { fill: #8c959f; }
-				.dlock { fill: #1a7f37; }
-				@media (prefers-color-scheme: dark) {
-				text { fill: #e6edf3; }
-				rect { fill: #6e7681; }
-				.dlock { fill: #3fb950; }
-				}
-				</style>
-				<text x='10' y='24' font-weight='bold'>Two processes, one lock: handovers per second</text>
-				""");
-		double max = Stream.of(Library.values()).mapToDouble(this::handoversPerSecond).max().orElseThrow();
-		int y = 40;
-		for (Library library : Library.values()) {
-			double value = handoversPerSecond(library);
-			if (value > 0) {
-				chart.append("""
-						<text x='212' y='%1$d' text-anchor='end'>%2$s</text>
-						<rect x='220' y='%3$d' width='%4$.0f' height='18' class='%2$s'/>
-						<text x='%5$.0f' y='%1$d'>%6$.0f</text>
-						""".formatted(y + 14, library.title, y, 450 * value / max, 226 + 450 * value / max, value));
-				y += 24;
-			}
-		}
-		return chart.append("</svg>\n").toString();
-	}
-
-	private double handoversPerSecond(Library library) {
-		double[] micros = scores(HANDOVER, library, false);
-		return (micros.length > 0) ? 1e6 / median(micros) : 0;
 	}
 
 	private record Row(String metric, String unit, String title) {

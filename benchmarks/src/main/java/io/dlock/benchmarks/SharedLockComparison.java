@@ -39,11 +39,12 @@ public final class SharedLockComparison {
 
 	/**
 	 * Runs the comparison.
-	 * @param args optionally, the duration of each measurement in seconds
+	 * @param args optionally, the duration of each measurement in seconds, and the
+	 * network delay per round trip in microseconds
 	 */
 	public static void main(String[] args) throws IOException, InterruptedException, ExecutionException {
 		Duration duration = Duration.ofSeconds((args.length > 0) ? Long.parseLong(args[0]) : 12);
-		try (RedisServer redis = new RedisServer();
+		try (RedisServer redis = new RedisServer((args.length > 1) ? Integer.parseInt(args[1]) : 0);
 				Instance first = new Instance(redis.port());
 				Instance second = new Instance(redis.port())) {
 			List<Instance> instances = List.of(first, second);
