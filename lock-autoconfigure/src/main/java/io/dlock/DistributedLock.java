@@ -113,6 +113,8 @@ public interface DistributedLock extends Lock {
 	 * @throws LockTimeoutException if the thread is in a transaction and has waited for
 	 * three TTLs
 	 * @throws LockLostException if the current thread owns the lock and has lost it
+	 * @throws IllegalStateException if the current thread owns a permit or the read lock
+	 * of this key and requests it in another mode
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -125,6 +127,8 @@ public interface DistributedLock extends Lock {
 	 * @throws LockTimeoutException if the thread is in a transaction and has waited for
 	 * three TTLs
 	 * @throws LockLostException if the current thread owns the lock and has lost it
+	 * @throws IllegalStateException if the current thread owns a permit or the read lock
+	 * of this key and requests it in another mode
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -136,6 +140,8 @@ public interface DistributedLock extends Lock {
 	 * method blocks only until the store has responded.
 	 * @return {@code true} if the lock was acquired
 	 * @throws LockLostException if the current thread owns the lock and has lost it
+	 * @throws IllegalStateException if the current thread owns a permit or the read lock
+	 * of this key and requests it in another mode
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -149,6 +155,8 @@ public interface DistributedLock extends Lock {
 	 * @return {@code true} if the lock was acquired, {@code false} if the time elapsed
 	 * @throws InterruptedException if the thread is interrupted before or while waiting
 	 * @throws LockLostException if the current thread owns the lock and has lost it
+	 * @throws IllegalStateException if the current thread owns a permit or the read lock
+	 * of this key and requests it in another mode
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -196,6 +204,8 @@ public interface DistributedLock extends Lock {
 	 * @throws LockTimeoutException if the thread is in a transaction and has waited for
 	 * three TTLs
 	 * @throws LockLostException if the current thread owns the lock and has lost it
+	 * @throws IllegalStateException if the current thread owns a permit or the read lock
+	 * of this key and requests it in another mode
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -207,6 +217,8 @@ public interface DistributedLock extends Lock {
 	 * @return the lease, which the caller must close, or an empty {@code Optional} if the
 	 * lock is held
 	 * @throws LockLostException if the current thread owns the lock and has lost it
+	 * @throws IllegalStateException if the current thread owns a permit or the read lock
+	 * of this key and requests it in another mode
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -219,6 +231,8 @@ public interface DistributedLock extends Lock {
 	 * timeout elapsed
 	 * @throws InterruptedException if the thread is interrupted before or while waiting
 	 * @throws LockLostException if the current thread owns the lock and has lost it
+	 * @throws IllegalStateException if the current thread owns a permit or the read lock
+	 * of this key and requests it in another mode
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */

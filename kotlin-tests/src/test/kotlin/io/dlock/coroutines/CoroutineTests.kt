@@ -62,7 +62,7 @@ import kotlin.time.Duration.Companion.minutes
 
 /** Tests for suspending functions and flows, with R2DBC transactions. */
 @SpringBootTest(properties = ["dlock.store=\${store:memory}", "spring.application.name=shop", "dlock.wait-timeout=1h"])
-@MockitoBean(types = [Store::class, Model::class, Report::class])
+@MockitoBean(types = [Store::class, Shipments::class, Model::class, Report::class])
 class CoroutineTests @Autowired constructor(
     val service: LockedService,
     val jobs: Jobs,

@@ -13,13 +13,20 @@ import kotlinx.coroutines.withTimeout
 import org.springframework.scheduling.annotation.Scheduled
 import org.springframework.stereotype.Service
 import org.springframework.transaction.annotation.Transactional
+import reactor.core.scheduler.Schedulers
 import java.time.Duration
 import java.time.Instant
 import kotlin.time.Duration.Companion.seconds
 
 /** The Kotlin examples of the documentation. `KotlinSnippetTests` verifies that none is missing. */
 @Service
-class DocumentationExamples(val locks: LockRegistry, val store: Store, val model: Model, val report: Report) {
+class DocumentationExamples(
+    val locks: LockRegistry,
+    val store: Store,
+    val shipments: Shipments,
+    val model: Model,
+    val report: Report,
+) {
 
     @WithLock("order:#{#order.id}")
     @Transactional
@@ -36,6 +43,11 @@ class DocumentationExamples(val locks: LockRegistry, val store: Store, val model
     suspend fun save(order: Order) {
         val token = ReactiveLocks.fromCallable { CurrentLock.lease().fencingToken() }.awaitSingle()
         store.save(order, token)
+    }
+
+    @WithLock("order:#{#order.id}")
+    suspend fun ship(order: Order) {
+        ReactiveLocks.fromCallable { shipments.ship(order) }.subscribeOn(Schedulers.boundedElastic()).awaitSingle()
     }
 
     @WithLock(key = ["model"], permits = "20")
@@ -57,6 +69,10 @@ interface Store {
     suspend fun pay(order: Order): Receipt
     suspend fun refund(order: Order): Receipt
     suspend fun save(order: Order, fencingToken: Long)
+}
+
+interface Shipments {
+    fun ship(order: Order)
 }
 
 interface Model {
