@@ -78,11 +78,10 @@ final class GracefulShutdown {
 			leasesInUse().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
 			await(this::isWorkFinished);
 		}
-		if (!this.backlogRejected) {
-			// Destruction callbacks may then lock on any thread. A backlog would instead
-			// resume, and start work for which no time is left.
-			this.locks.rejectWaiters((waiter) -> false);
-		}
+		// Destruction callbacks run on this thread. Other threads are admitted again only
+		// if there was no backlog, which would start work for which no time is left.
+		this.locks.rejectWaiters((waiter) -> this.backlogRejected && waiter.threadId() != this.shutdownThreadId
+				&& !waiter.isNestedIn(List.of()));
 		await(this.events::isIdle);
 		this.locks.limitWaits(Math.max(this.gracePeriod.toNanos(), this.timeout.toNanos()));
 		restoreInterrupt();
@@ -171,9 +170,8 @@ final class GracefulShutdown {
 		}
 	}
 
-	/** Spares nested locks, and the destruction callbacks that this thread will run. */
 	private boolean rejectIfNewWork(Waiter waiter, List<HeldLease> inUse) {
-		if (waiter.isNestedIn(inUse) || waiter.threadId() == this.shutdownThreadId) {
+		if (waiter.isNestedIn(inUse)) {
 			return false;
 		}
 		this.backlogRejected = true;

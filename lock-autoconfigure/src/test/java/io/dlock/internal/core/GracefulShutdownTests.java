@@ -109,8 +109,9 @@ class GracefulShutdownTests {
 		assertThat(this.worker.submit(() -> this.free.call(() -> "flushed")).get()).isEqualTo("flushed");
 	}
 
-	private Future<?> beginShutdownAndAwaitRejection(Runnable step) {
-		CompletableFuture<Lease> waiter = this.busy.acquireAsync();
+	/** The thread that performs the shutdown may have submitted the backlog itself. */
+	private Future<?> beginShutdownAndAwaitRejection(Runnable step) throws Exception {
+		CompletableFuture<Lease> waiter = this.shutdownThread.submit(() -> this.busy.acquireAsync()).get();
 		Future<?> shutdown = this.shutdownThread.submit(step);
 		assertThatExceptionOfType(ExecutionException.class).isThrownBy(waiter::get)
 			.withCauseInstanceOf(LockRegistryClosedException.class);
