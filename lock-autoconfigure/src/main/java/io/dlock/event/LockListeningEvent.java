@@ -45,7 +45,8 @@ public final class LockListeningEvent extends LockEvent {
 	/**
 	 * Returns the position in the queue when the wait began. Each other instance that is
 	 * ahead in the queue counts as one, as does each earlier waiter in this instance and
-	 * each request for a permit or read lock.
+	 * each request for a permit or read lock in the store. The waiters that other
+	 * instances queue locally are not counted.
 	 * @return the position, where 1 means next in line
 	 */
 	public int getPosition() {

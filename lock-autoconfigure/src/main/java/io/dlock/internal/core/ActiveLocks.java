@@ -9,7 +9,9 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
+import io.dlock.FailureReason;
 import io.dlock.internal.store.GrantId;
 import org.jspecify.annotations.Nullable;
 
@@ -41,6 +43,9 @@ final class ActiveLocks implements LockStateMachine.Owner {
 	 */
 	private final ConcurrentMap<Object, LockStateMachine> stateMachines = new ConcurrentHashMap<>();
 
+	/** The queues of the keys that have waiters for permits or read locks. */
+	private final ConcurrentMap<String, SharedWaiterQueue> sharedQueues = new ConcurrentHashMap<>();
+
 	private final AtomicReference<Phase> phase = new AtomicReference<>(Phase.RUNNING);
 
 	private volatile List<HeldLease> startupLeases = List.of();
@@ -63,14 +68,30 @@ final class ActiveLocks implements LockStateMachine.Owner {
 		return new Waiter(definition, timeoutNanos, this.timer, this.events, this.outageTracker, this.threadLeases);
 	}
 
-	/** Adds a waiter to its state machine, and returns the waiter. */
+	/** Adds a waiter to its queue or state machine, and returns the waiter. */
 	Waiter enqueue(Waiter waiter) {
+		if (waiter.definition().isShared() && !rejects(waiter)) {
+			while (!sharedQueue(waiter.definition().key()).enqueue(waiter)) {
+				// The queue became empty and was removed. Retry with a new one.
+			}
+		}
+		else {
+			addToStateMachine(waiter);
+		}
+		return waiter;
+	}
+
+	private SharedWaiterQueue sharedQueue(String key) {
+		return this.sharedQueues.computeIfAbsent(key, (absent) -> new SharedWaiterQueue(this::addToStateMachine,
+				(queue) -> this.sharedQueues.remove(key, queue)));
+	}
+
+	private void addToStateMachine(Waiter waiter) {
 		String key = waiter.definition().key();
 		GrantId sharedId = waiter.definition().isShared() ? this.store.nextGrantId(key) : null;
 		while (!stateMachine(key, sharedId).enqueue(waiter)) {
 			// The state machine became idle and was discarded. Retry with a new one.
 		}
-		return waiter;
 	}
 
 	/** Passes a notification from the store to the state machine that it concerns. */
@@ -102,8 +123,9 @@ final class ActiveLocks implements LockStateMachine.Owner {
 		return this.stateMachines.remove(stateMachine.id(), stateMachine);
 	}
 
+	/** Returns the number of state machines and queues, which is zero when idle. */
 	int stateMachineCount() {
-		return this.stateMachines.size();
+		return this.stateMachines.size() + this.sharedQueues.size();
 	}
 
 	/**
@@ -119,10 +141,16 @@ final class ActiveLocks implements LockStateMachine.Owner {
 
 	/** Describes the locks that have waiters, with one entry per key. */
 	Collection<InstanceStatus.AwaitedLock> describeWaits() {
-		return this.stateMachines.values()
+		Stream<InstanceStatus.AwaitedLock> requested = this.stateMachines.values()
 			.stream()
 			.map(LockStateMachine::describeWait)
-			.filter(Objects::nonNull)
+			.filter(Objects::nonNull);
+		Stream<InstanceStatus.AwaitedLock> queuedLocally = this.sharedQueues.values()
+			.stream()
+			.flatMap((queue) -> queue.waiters().stream())
+			.map(Waiter::definition)
+			.map((definition) -> new InstanceStatus.AwaitedLock(definition.key(), definition.kind(), 1, null, 0));
+		return Stream.concat(requested, queuedLocally)
 			.collect(Collectors.toMap(InstanceStatus.AwaitedLock::key, Function.identity(),
 					InstanceStatus.AwaitedLock::merge))
 			.values();
@@ -161,6 +189,9 @@ final class ActiveLocks implements LockStateMachine.Owner {
 	}
 
 	void cancelWaiters(Predicate<Waiter> filter) {
+		// The queues come first, because each cancelled request would admit a waiter.
+		Waiter.Outcome outcome = Waiter.Outcome.failed(FailureReason.REGISTRY_CLOSED, null);
+		this.sharedQueues.values().forEach((queue) -> queue.failWaiters(filter, outcome));
 		this.stateMachines.values().forEach((stateMachine) -> stateMachine.cancelWaiters(filter));
 	}
 

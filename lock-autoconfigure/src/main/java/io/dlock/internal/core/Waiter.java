@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 import io.dlock.FailureReason;
@@ -21,7 +22,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One attempt to acquire a lock, by a blocked thread or on behalf of a future. Its
- * {@link LockStateMachine} completes it exactly once, with a lease or a failure reason.
+ * {@link Queue} completes it exactly once, with a lease or a failure reason.
  * <p>
  * An attempt has up to two stages. First it waits to learn whether the lock is free,
  * which may take the command timeout even if the wait timeout is shorter. If the lock is
@@ -58,8 +59,13 @@ final class Waiter {
 
 	private final CompletableFuture<Outcome> result = new CompletableFuture<>();
 
-	/** Set when this waiter is enqueued. */
-	private @Nullable LockStateMachine stateMachine;
+	/** Set when this waiter is enqueued, and again when a shared one is admitted. */
+	private volatile @Nullable Queue queue;
+
+	/**
+	 * The queue that has admitted this waiter, and learns what becomes of its request.
+	 */
+	private volatile @Nullable SharedWaiterQueue admittedBy;
 
 	/**
 	 * Whether the timeout has elapsed and only a final poll is outstanding. Guarded by
@@ -134,10 +140,18 @@ final class Waiter {
 		return this.createdInCall || leases.stream().anyMatch((lease) -> lease.isUsedBy(this.threadId));
 	}
 
-	// Called by the state machine during a transition
+	// Called by the queue during a transition
 
-	void onEnqueued(LockStateMachine stateMachine) {
-		this.stateMachine = stateMachine;
+	void onEnqueued(Queue queue) {
+		this.queue = queue;
+	}
+
+	void onAdmitted(SharedWaiterQueue admittedBy) {
+		this.admittedBy = admittedBy;
+	}
+
+	boolean isFinished() {
+		return this.result.isDone();
 	}
 
 	/** Returns whether the first stage is over. */
@@ -169,9 +183,18 @@ final class Waiter {
 		return !isLeadership() && (permanent || outageNanos >= this.definition.ttl().toNanos());
 	}
 
+	/** Reports a failed request. See {@link #shouldGiveUp} for the parameters. */
+	void onRequestFailed(Throwable failure, long outageNanos, boolean permanent) {
+		report((admittedBy) -> admittedBy.onRequestFailed(failure, outageNanos, permanent));
+	}
+
 	/** Starts the wait for the holder, the first time that the holder is known. */
 	void onQueued(@Nullable String holder, int position) {
-		if (holder != null && !this.waitStarted.isDone() && canWait()) {
+		if (holder == null) {
+			return;
+		}
+		report((admittedBy) -> admittedBy.onQueued(this, holder, position));
+		if (!this.waitStarted.isDone() && canWait()) {
 			this.waitStarted.complete(new LockListeningEvent(this.events.registry(), this.definition.key(),
 					this.definition.kind(), holder, position));
 		}
@@ -183,8 +206,21 @@ final class Waiter {
 	}
 
 	void finish(Outcome outcome) {
+		// First, so that the next request is sent before this waiter's lease is released.
+		report((admittedBy) -> admittedBy.onFinished(this, outcome));
 		this.result.complete(outcome);
 		this.waitStarted.complete(null);
+	}
+
+	private void report(Consumer<SharedWaiterQueue> event) {
+		SharedWaiterQueue target = this.admittedBy;
+		if (target != null) {
+			requireQueue().defer(() -> event.accept(target));
+		}
+	}
+
+	private Queue requireQueue() {
+		return Objects.requireNonNull(this.queue);
 	}
 
 	// Called on behalf of the application
@@ -228,10 +264,9 @@ final class Waiter {
 	 */
 	<T> CompletableFuture<T> awaitAsync(Function<@Nullable HeldLease, T> mapper) {
 		enforceResponseTimeout();
-		LockStateMachine owner = Objects.requireNonNull(this.stateMachine);
 		// This waiter completes during a transition, so its dependent stages are deferred
 		// until the state is unlocked.
-		Executor executor = (task) -> owner.defer(() -> this.events.completions().execute(task));
+		Executor executor = (task) -> requireQueue().defer(() -> this.events.completions().execute(task));
 		CompletableFuture<T> future = new CompletableFuture<>();
 		CompletableFuture<?> unused = this.waitStarted
 			.thenCompose((event) -> (event == null) ? CompletableFuture.completedFuture(null)
@@ -260,8 +295,15 @@ final class Waiter {
 
 	/** Ends the wait, unless it already has an outcome. */
 	void withdraw(FailureReason reason) {
-		if (this.stateMachine != null && !this.result.isDone()) {
-			this.stateMachine.dequeue(this, reason);
+		if (this.queue != null && !isFinished()) {
+			requireQueue().dequeue(this, reason);
+		}
+	}
+
+	/** Handles the end of the wait timeout, unless the wait already has an outcome. */
+	void onTimeout() {
+		if (!isFinished()) {
+			requireQueue().onTimeout(this);
 		}
 	}
 
@@ -295,7 +337,7 @@ final class Waiter {
 		}
 		this.events.publish(event);
 		if (this.timeoutNanos != NO_TIMEOUT) {
-			runIfStillWaiting(this.timeoutNanos, () -> Objects.requireNonNull(this.stateMachine).onTimeout(this));
+			runIfStillWaiting(this.timeoutNanos, this::onTimeout);
 		}
 		else if (!this.heldKeys.isEmpty()) {
 			runIfStillWaiting(deadlockThresholdNanos(), this::warnOfDeadlock);
@@ -350,6 +392,25 @@ final class Waiter {
 	private void publishFailed(Outcome outcome) {
 		this.events.publish(new LockFailedEvent(this.events.registry(), this.definition.key(), this.definition.kind(),
 				Objects.requireNonNull(outcome.reason), outcome.holder));
+	}
+
+	/**
+	 * Where a waiter waits: in a {@link LockStateMachine}, or in a
+	 * {@link SharedWaiterQueue} until that admits it to one.
+	 */
+	interface Queue {
+
+		/** Handles the timeout of a waiter whose wait has started. */
+		void onTimeout(Waiter waiter);
+
+		/** Fails a waiter, unless it already has an outcome. */
+		void dequeue(Waiter waiter, FailureReason reason);
+
+		/**
+		 * Runs an action once the state is unlocked, after all earlier deferred actions.
+		 */
+		void defer(Runnable action);
+
 	}
 
 	/**

@@ -80,9 +80,10 @@ class SharedLockTests extends TwoInstancesTestSupport {
 	void waitersOfBothInstancesAreServedInOrder() throws InterruptedException {
 		Lease held = semaphore(1).acquire();
 		List<CompletableFuture<Lease>> waiters = new ArrayList<>();
-		for (DefaultLockRegistry instance : List.of(this.registry, this.elsewhere, this.registry)) {
+		for (DefaultLockRegistry instance : List.of(this.registry, this.elsewhere)) {
 			waiters.add(enqueue(instance.obtainSemaphore("a", 1)));
 		}
+		waiters.add(semaphore(1).acquireAsync()); // Queued locally.
 		assertThat(this.registry.describe(10).awaited())
 			.containsExactly(new InstanceStatus.AwaitedLock("a", LockKind.SEMAPHORE, 2, "shared", 1));
 		for (CompletableFuture<Lease> waiter : waiters) {

@@ -1,0 +1,264 @@
+package io.dlock.internal.core;
+
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+import io.dlock.FailureReason;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Queues this instance's waiters for the permits and read locks of one key, so that the
+ * load on the store does not grow with their number. This class is thread-safe.
+ * <p>
+ * Only the oldest waiters are <em>admitted</em>: each gets a {@link LockStateMachine} and
+ * a request in the store. When one of them has its outcome, the next waiter is admitted.
+ * A request carries the age of its waiter and the store sorts by age, so a request that
+ * is sent late still goes ahead of the younger waiters of other instances.
+ * <p>
+ * The other waiters send nothing. The responses to the admitted waiters apply to them as
+ * well: if the store queues an earlier request or fails it, it would do the same to
+ * theirs. In order of arrival, the waiters are in {@link #admitted}, {@link #waiting} and
+ * {@link #undecided}.
+ */
+final class SharedWaiterQueue implements Waiter.Queue {
+
+	/**
+	 * The most requests that a key has in the store, which is also the most waiters that
+	 * this instance can serve per round trip. A lower limit needs only one request per
+	 * permit, because the next request is sent before a granted permit is released.
+	 */
+	static final int MAX_REQUESTS = 32;
+
+	private final Consumer<Waiter> admission;
+
+	private final Consumer<SharedWaiterQueue> removal;
+
+	/** Guards the fields below, and keeps the admissions in order. */
+	private final DeferredActions guard = new DeferredActions();
+
+	/**
+	 * The admitted waiters, with their positions in the store's queue, or 0 if unknown.
+	 */
+	private final Map<Waiter, Integer> admitted = new LinkedHashMap<>();
+
+	/** The waiters that have been told that the key is held. */
+	private final Set<Waiter> waiting = new LinkedHashSet<>();
+
+	/** The waiters for which the key may be free, because no response says otherwise. */
+	private final Set<Waiter> undecided = new LinkedHashSet<>();
+
+	/** The holder that the store has reported last. */
+	private @Nullable String holder;
+
+	/** Why the last request failed, or {@code null} if the store responded. */
+	private @Nullable Throwable failure;
+
+	/** No waiter gives up during a shorter outage, so none has to be visited. */
+	private long shortestTtlNanos = Long.MAX_VALUE;
+
+	private boolean removed;
+
+	/**
+	 * Creates a queue.
+	 * @param admission passes a waiter to a state machine
+	 * @param removal removes the queue from its session once it is empty
+	 */
+	SharedWaiterQueue(Consumer<Waiter> admission, Consumer<SharedWaiterQueue> removal) {
+		this.admission = admission;
+		this.removal = removal;
+	}
+
+	// Waiters arrive and leave
+
+	/**
+	 * Adds a waiter.
+	 * @return {@code false} if this queue has been removed, in which case the waiter
+	 * needs a new one
+	 */
+	boolean enqueue(Waiter waiter) {
+		return this.guard.withLock(() -> {
+			if (this.removed) {
+				return false;
+			}
+			waiter.onEnqueued(this);
+			this.shortestTtlNanos = Math.min(this.shortestTtlNanos, waiter.definition().ttl().toNanos());
+			this.undecided.add(waiter);
+			advance();
+			return true;
+		});
+	}
+
+	@Override
+	public void onTimeout(Waiter waiter) {
+		transition(() -> {
+			if (!tryDequeue(waiter, FailureReason.TIMED_OUT)) {
+				defer(waiter::onTimeout); // Runs after the admission that it raced with.
+			}
+		});
+	}
+
+	@Override
+	public void dequeue(Waiter waiter, FailureReason reason) {
+		transition(() -> {
+			if (!tryDequeue(waiter, reason)) {
+				defer(() -> waiter.withdraw(reason)); // As in onTimeout.
+			}
+		});
+	}
+
+	private boolean tryDequeue(Waiter waiter, FailureReason reason) {
+		if (!remove(waiter)) {
+			return false;
+		}
+		boolean storeUnavailable = reason == FailureReason.TIMED_OUT
+				&& (!waiter.hasWaitStarted() || this.failure != null);
+		waiter.finish(storeUnavailable ? Waiter.Outcome.unavailable(this.failure)
+				: Waiter.Outcome.failed(reason, this.holder));
+		return true;
+	}
+
+	/** Fails the matching waiters that have not been admitted. */
+	void failWaiters(Predicate<Waiter> filter, Waiter.Outcome outcome) {
+		transition(() -> {
+			for (Waiter waiter : waiters()) {
+				if (filter.test(waiter) && remove(waiter)) {
+					waiter.finish(outcome);
+				}
+			}
+		});
+	}
+
+	private boolean remove(Waiter waiter) {
+		return this.waiting.remove(waiter) || this.undecided.remove(waiter);
+	}
+
+	/** Returns the waiters that have not been admitted, in order of arrival. */
+	List<Waiter> waiters() {
+		return this.guard.withLock(() -> Stream.concat(this.waiting.stream(), this.undecided.stream()).toList());
+	}
+
+	// The admitted waiters report on their requests
+
+	void onQueued(Waiter waiter, String holder, int position) {
+		transition(() -> {
+			this.admitted.replace(waiter, position);
+			this.holder = holder;
+			this.failure = null;
+		});
+	}
+
+	/** Records a failed request. See {@link Waiter#shouldGiveUp} for the parameters. */
+	void onRequestFailed(Throwable failure, long outageNanos, boolean permanent) {
+		transition(() -> {
+			this.failure = failure;
+			if (permanent || outageNanos >= this.shortestTtlNanos) {
+				failWaiters((waiter) -> waiter.shouldGiveUp(outageNanos, permanent),
+						Waiter.Outcome.unavailable(failure));
+			}
+		});
+	}
+
+	void onFinished(Waiter waiter, Waiter.Outcome outcome) {
+		transition(() -> {
+			this.admitted.remove(waiter);
+			if (outcome.lease() != null) {
+				this.failure = null;
+			}
+		});
+	}
+
+	// Transitions
+
+	private void transition(Runnable event) {
+		this.guard.withLock(() -> {
+			event.run();
+			advance();
+			return true;
+		});
+	}
+
+	@Override
+	public void defer(Runnable action) {
+		this.guard.defer(action);
+	}
+
+	private void advance() {
+		for (Waiter next = first(); next != null && hasRoomFor(next); next = first()) {
+			admit(next);
+		}
+		if (this.admitted.isEmpty()) { // Then there was room for every waiter.
+			this.removed = true;
+			this.removal.accept(this);
+		}
+		else if (!this.undecided.isEmpty() && this.failure == null) {
+			decide();
+		}
+	}
+
+	private @Nullable Waiter first() {
+		Set<Waiter> oldest = this.waiting.isEmpty() ? this.undecided : this.waiting;
+		return oldest.isEmpty() ? null : oldest.iterator().next();
+	}
+
+	/** A call that does not wait needs no room, because the store never queues it. */
+	private boolean hasRoomFor(Waiter waiter) {
+		return !waiter.canWait() || this.admitted.size() < Math.min(waiter.definition().limit(), MAX_REQUESTS);
+	}
+
+	private void admit(Waiter waiter) {
+		remove(waiter);
+		defer(() -> this.admission.accept(waiter));
+		if (waiter.canWait()) {
+			waiter.onAdmitted(this);
+			this.admitted.put(waiter, 0);
+		}
+	}
+
+	/**
+	 * Starts the wait of the undecided waiters if the store has queued an earlier one.
+	 */
+	private void decide() {
+		int lastPosition = lastAdmittedPosition();
+		if (lastPosition == 0) {
+			return;
+		}
+		for (Waiter waiter : List.copyOf(this.undecided)) {
+			this.undecided.remove(waiter);
+			if (waiter.canWait()) {
+				this.waiting.add(waiter);
+				waiter.onQueued(this.holder, lastPosition + this.waiting.size());
+			}
+			else {
+				waiter.finish(Waiter.Outcome.failed(FailureReason.HELD, this.holder));
+			}
+		}
+	}
+
+	/**
+	 * Returns the position of the last admitted waiter, or 0 if no request is known to be
+	 * queued. If the first of three is at 5 and the others have no response yet, it is 7.
+	 */
+	private int lastAdmittedPosition() {
+		int last = 0;
+		for (Map.Entry<Waiter, Integer> entry : this.admitted.entrySet()) {
+			// The caller of a finished waiter can be back before onFinished is called.
+			if (entry.getKey().isFinished()) {
+				continue;
+			}
+			if (entry.getValue() > 0) {
+				last = entry.getValue();
+			}
+			else if (last > 0) {
+				last++;
+			}
+		}
+		return last;
+	}
+
+}
