@@ -11,8 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A lock across all instances of an application. It provides mutual exclusion, unless it
- * is a {@linkplain LockRegistry#obtainSemaphore semaphore} or a
- * {@linkplain DistributedReadWriteLock read lock}.
+ * is a {@linkplain DistributedReadWriteLock read lock}.
  *
  * <h2>Ownership</h2>
  * <p>
@@ -37,19 +36,17 @@ import org.jspecify.annotations.Nullable;
  * others of its instance can therefore be overtaken by an instance that arrived later. An
  * attempt that does not wait never overtakes a waiter.
  *
- * <h2>Semaphores and read locks</h2>
+ * <h2>Read locks</h2>
  * <p>
- * These locks admit several holders, each with a separate lease. In this documentation,
- * such a lock is <em>free</em> if it can admit the caller, and <em>held</em> otherwise.
+ * A read lock admits several holders, each with a separate lease. In this documentation,
+ * it is <em>free</em> if it can admit the caller, and <em>held</em> otherwise.
  * <p>
- * A thread that owns a permit or a read lock reacquires it without waiting, even if
- * others are waiting. Only the asynchronous methods of a semaphore always take another
- * permit, because one permit could otherwise cover any amount of concurrent work. If the
- * thread requests the same key in another way, for example exclusively, every method that
- * acquires the lock throws an {@link IllegalStateException}, because the thread could
- * deadlock with itself. A thread that owns the exclusive lock can acquire the read lock
- * or a permit, and keeps the exclusive lock until its last release. It cannot acquire a
- * permit asynchronously, because that separate permit would wait for the exclusive lock.
+ * A thread that owns the read lock reacquires it without waiting, even if others are
+ * waiting. If the thread requests the exclusive lock, every method that acquires the lock
+ * throws an {@link IllegalStateException}, because the thread could deadlock with itself.
+ * The same applies to either lock in a call that holds a {@link Permit} with the same
+ * key. A thread that owns the exclusive lock can acquire the read lock, and keeps the
+ * exclusive lock until its last release.
  *
  * <h2>Renewal and loss</h2>
  * <p>
@@ -70,7 +67,7 @@ import org.jspecify.annotations.Nullable;
  * until that transaction commits or rolls back, even if it is released earlier. If the
  * lease has been lost by the time of the commit, the transaction is rolled back with a
  * {@link StaleLockException}. Use {@link LockOptions#withUntilCommit(boolean)} to opt
- * out. Read locks follow the same rules, but permits never join a transaction.
+ * out. Read locks follow the same rules.
  * <p>
  * That check is local, so a process can still pause between the check and the commit.
  * <em>Fencing</em> closes this gap by verifying the lease within the transaction. It is
@@ -94,8 +91,7 @@ import org.jspecify.annotations.Nullable;
  * responding at that moment, the call returns up to {@code dlock.command-timeout} late.
  * <p>
  * Implementations are thread-safe. Two locks are equal if they have the same key, belong
- * to the same registry, and are both exclusive, both read locks, or semaphores with the
- * same number of permits.
+ * to the same registry, and are both exclusive or both read locks.
  *
  * @since 0.1.0
  * @see LockRegistry#obtain(String)
@@ -241,8 +237,7 @@ public interface DistributedLock extends Lock {
 	/**
 	 * Non-blocking variant of {@link #acquire()}. The future completes on one of dlock's
 	 * event threads, where dependent stages may block. The lease does not join the
-	 * caller's transaction unless it is used or released within that transaction. On a
-	 * semaphore, this method takes another permit even if the current thread owns one.
+	 * caller's transaction unless it is used or released within that transaction.
 	 * <p>
 	 * Cancelling the returned future ends the wait. If it is too late to cancel, the
 	 * caller must release the lease: <pre>

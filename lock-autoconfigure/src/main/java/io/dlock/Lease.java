@@ -7,10 +7,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Represents the ownership of a {@link DistributedLock}, which can be an exclusive lock,
- * a read lock or one permit of a semaphore. A lease is renewed in the background, and
- * remains valid until it is either {@linkplain #close() released} or
- * {@linkplain LossReason lost}. <pre>
+ * Represents the ownership of a {@link DistributedLock}, which can be an exclusive lock
+ * or a read lock. A lease is renewed in the background, and remains valid until it is
+ * either {@linkplain #close() released} or {@linkplain LossReason lost}. <pre>
  * try (Lease lease = locks.obtain("export").acquire()) {
  *     storage.write(report, lease.fencingToken());
  * }
@@ -43,11 +42,10 @@ public interface Lease extends AutoCloseable {
 	 * the greatest token it has seen, and rejects smaller ones, is protected from holders
 	 * that have lost the lock without noticing.
 	 * <p>
-	 * Permits and read locks are the exception: all leases of a {@linkplain LockHolder
-	 * group} have the same token, which is greater than any token issued before the group
-	 * and smaller than any issued after it. Such a resource therefore accepts concurrent
-	 * holders, and rejects one that has lost its lease only after a later writer or group
-	 * has written.
+	 * Read locks are the exception: all leases of a {@linkplain LockHolder group} have
+	 * the same token, which is greater than any token issued before the group and smaller
+	 * than any issued after it. Such a resource therefore accepts concurrent holders, and
+	 * rejects one that has lost its lease only after a later writer or group has written.
 	 * @return the fencing token
 	 * @see #reportStaleToken(long)
 	 */
@@ -77,8 +75,8 @@ public interface Lease extends AutoCloseable {
 	/**
 	 * Runs a callback on the current thread under this lease. During the call, the thread
 	 * owns the lock: it can reacquire the lock without waiting, and its transactions are
-	 * rolled back instead of committed if the lease has been lost, unless the lease is a
-	 * permit. The lease remains open afterwards.
+	 * rolled back instead of committed if the lease has been lost. The lease remains open
+	 * afterwards.
 	 * <p>
 	 * As with a callback of {@link DistributedLock}, the callback can use
 	 * {@link io.dlock.context.CurrentLock}. Its thread is interrupted if the lease is
@@ -90,8 +88,7 @@ public interface Lease extends AutoCloseable {
 	 * @throws E if the callback fails
 	 * @throws LockLostException if the lease was lost before the callback returned
 	 * @throws IllegalMonitorStateException if the lease has already been released
-	 * @throws IllegalStateException if the thread would own both a permit and the read
-	 * lock of the key
+	 * @throws IllegalStateException if an enclosing call holds a permit of the same key
 	 */
 	<T extends @Nullable Object, E extends Exception> T call(LockedCallable<T, E> work) throws E;
 
@@ -134,8 +131,8 @@ public interface Lease extends AutoCloseable {
 	 * lost.
 	 * <p>
 	 * If the lease was acquired or is closed inside a transaction, the lock is held until
-	 * that transaction completes, unless the lease is a permit. A lock that was acquired
-	 * reentrantly is held until all of its holds have been released.
+	 * that transaction completes. A lock that was acquired reentrantly is held until all
+	 * of its holds have been released.
 	 * @see LockOptions#withUntilCommit(boolean)
 	 */
 	@Override

@@ -26,7 +26,8 @@ public interface LeaseDescription {
 
 	/**
 	 * Returns the {@linkplain Lease#fencingToken() fencing token} of the lease.
-	 * @return the fencing token
+	 * @return the fencing token, which is meaningless for a
+	 * {@linkplain LockKind#SEMAPHORE permit}
 	 */
 	long fencingToken();
 

@@ -6,8 +6,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Options for an individual lock. Start from {@link #defaults()} and pass the result to
- * {@link LockRegistry#obtain(String, LockOptions)}: <pre>
+ * Options for an individual lock or semaphore. Start from {@link #defaults()} and pass
+ * the result to {@link LockRegistry#obtain(String, LockOptions)}: <pre>
  * LockOptions options = LockOptions.defaults().withMaxHold(Duration.ofMinutes(5));
  * </pre>
  * <p>
@@ -26,7 +26,7 @@ public final class LockOptions {
 	/** The maximum TTL, 365 days. It does not limit how long a lock can be held. */
 	public static final Duration MAX_TTL = Duration.ofDays(365);
 
-	private static final LockOptions DEFAULTS = new LockOptions(null, null, true, 0, false);
+	private static final LockOptions DEFAULTS = new LockOptions(null, null, true);
 
 	private final @Nullable Duration ttl;
 
@@ -34,27 +34,16 @@ public final class LockOptions {
 
 	private final boolean untilCommit;
 
-	private final int permits;
-
-	private final boolean shared;
-
-	private LockOptions(@Nullable Duration ttl, @Nullable Duration maxHold, boolean untilCommit, int permits,
-			boolean shared) {
-		if (permits > 0 && shared) {
-			throw new IllegalArgumentException("permits (" + permits + ") cannot be combined with shared."
-					+ " Use permits for a semaphore, or shared for a read lock");
-		}
+	private LockOptions(@Nullable Duration ttl, @Nullable Duration maxHold, boolean untilCommit) {
 		this.ttl = ttl;
 		this.maxHold = maxHold;
 		this.untilCommit = untilCommit;
-		this.permits = permits;
-		this.shared = shared;
+
 	}
 
 	/**
-	 * Returns the default options: an exclusive lock with the TTL configured by
-	 * {@code dlock.ttl}, no maximum hold time, and participation in the current
-	 * transaction.
+	 * Returns the default options: the TTL configured by {@code dlock.ttl}, no maximum
+	 * hold time, and participation in the current transaction.
 	 * @return the default options
 	 */
 	public static LockOptions defaults() {
@@ -76,7 +65,7 @@ public final class LockOptions {
 			throw new IllegalArgumentException("ttl (%s) must be at least %d ms and at most %d days".formatted(ttl,
 					MIN_TTL.toMillis(), MAX_TTL.toDays()));
 		}
-		return new LockOptions(ttl, this.maxHold, this.untilCommit, this.permits, this.shared);
+		return new LockOptions(ttl, this.maxHold, this.untilCommit);
 	}
 
 	/**
@@ -93,7 +82,7 @@ public final class LockOptions {
 		if (maxHold.isNegative() || maxHold.isZero()) {
 			throw new IllegalArgumentException("maxHold (" + maxHold + ") must be positive");
 		}
-		return new LockOptions(this.ttl, maxHold, this.untilCommit, this.permits, this.shared);
+		return new LockOptions(this.ttl, maxHold, this.untilCommit);
 	}
 
 	/**
@@ -106,33 +95,7 @@ public final class LockOptions {
 	 * @return the new options
 	 */
 	public LockOptions withUntilCommit(boolean untilCommit) {
-		return new LockOptions(this.ttl, this.maxHold, untilCommit, this.permits, this.shared);
-	}
-
-	/**
-	 * Returns a copy of these options that describes a
-	 * {@linkplain LockRegistry#obtainSemaphore semaphore}.
-	 * @param permits the maximum number of concurrent holders across all instances
-	 * @return the new options
-	 * @throws IllegalArgumentException if {@code permits} is less than 1, or if these
-	 * options are {@linkplain #withShared() shared}
-	 */
-	public LockOptions withPermits(int permits) {
-		if (permits < 1) {
-			throw new IllegalArgumentException("permits (" + permits + ") must be at least 1");
-		}
-		return new LockOptions(this.ttl, this.maxHold, this.untilCommit, permits, this.shared);
-	}
-
-	/**
-	 * Returns a copy of these options that describes a
-	 * {@linkplain DistributedReadWriteLock#readLock() read lock}.
-	 * @return the new options
-	 * @throws IllegalArgumentException if these options have
-	 * {@linkplain #withPermits(int) permits}
-	 */
-	public LockOptions withShared() {
-		return new LockOptions(this.ttl, this.maxHold, this.untilCommit, this.permits, true);
+		return new LockOptions(this.ttl, this.maxHold, untilCommit);
 	}
 
 	/**
@@ -163,40 +126,20 @@ public final class LockOptions {
 		return this.untilCommit;
 	}
 
-	/**
-	 * Returns the maximum number of concurrent holders of a semaphore.
-	 * @return the number of permits, or 0 if these options do not describe a semaphore
-	 * @see #withPermits(int)
-	 */
-	public int permits() {
-		return this.permits;
-	}
-
-	/**
-	 * Returns whether these options describe a read lock.
-	 * @return {@code true} for a read lock
-	 * @see #withShared()
-	 */
-	public boolean shared() {
-		return this.shared;
-	}
-
 	@Override
 	public boolean equals(@Nullable Object other) {
 		return other instanceof LockOptions that && Objects.equals(this.ttl, that.ttl)
-				&& Objects.equals(this.maxHold, that.maxHold) && this.untilCommit == that.untilCommit
-				&& this.permits == that.permits && this.shared == that.shared;
+				&& Objects.equals(this.maxHold, that.maxHold) && this.untilCommit == that.untilCommit;
 	}
 
 	@Override
 	public int hashCode() {
-		return Objects.hash(this.ttl, this.maxHold, this.untilCommit, this.permits, this.shared);
+		return Objects.hash(this.ttl, this.maxHold, this.untilCommit);
 	}
 
 	@Override
 	public String toString() {
-		return "LockOptions[ttl=%s, maxHold=%s, untilCommit=%s, permits=%d, shared=%s]".formatted(this.ttl,
-				this.maxHold, this.untilCommit, this.permits, this.shared);
+		return "LockOptions[ttl=%s, maxHold=%s, untilCommit=%s]".formatted(this.ttl, this.maxHold, this.untilCommit);
 	}
 
 }

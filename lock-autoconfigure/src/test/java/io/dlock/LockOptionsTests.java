@@ -23,8 +23,7 @@ class LockOptionsTests {
 		assertThat(options).returns(MINUTE, LockOptions::ttl)
 			.returns(HOUR, LockOptions::maxHold)
 			.returns(false, LockOptions::untilCommit);
-		assertThat(LockOptions.defaults())
-			.hasToString("LockOptions[ttl=null, maxHold=null, untilCommit=true, permits=0, shared=false]");
+		assertThat(LockOptions.defaults()).hasToString("LockOptions[ttl=null, maxHold=null, untilCommit=true]");
 	}
 
 	@Test
@@ -52,24 +51,6 @@ class LockOptionsTests {
 		assertThatNullPointerException().isThrownBy(() -> LockOptions.defaults().withTtl(null)).withMessage("ttl");
 		assertThatNullPointerException().isThrownBy(() -> LockOptions.defaults().withMaxHold(null))
 			.withMessage("maxHold");
-	}
-
-	@Test
-	void permitsAndSharedAreKeptByOtherOptions() {
-		LockOptions defaults = LockOptions.defaults();
-		Duration time = Duration.ofSeconds(1);
-		assertThat(defaults.withPermits(3).withTtl(time).withMaxHold(time).withUntilCommit(false).permits())
-			.isEqualTo(3);
-		assertThat(defaults.withShared().withTtl(time).withMaxHold(time).withUntilCommit(false).shared()).isTrue();
-		assertThat(defaults).isNotEqualTo(defaults.withPermits(1)).isNotEqualTo(defaults.withShared());
-	}
-
-	@Test
-	void permitsBelowOneOrCombinedWithSharedAreRejected() {
-		LockOptions defaults = LockOptions.defaults();
-		assertThatIllegalArgumentException().isThrownBy(() -> defaults.withPermits(0));
-		assertThatIllegalArgumentException().isThrownBy(() -> defaults.withPermits(2).withShared());
-		assertThatIllegalArgumentException().isThrownBy(() -> defaults.withShared().withPermits(2));
 	}
 
 }

@@ -214,7 +214,7 @@ public final class SharedLockComparison {
 			String key = scenario.title();
 			LockRegistry locks = this.dlock.getBean(LockRegistry.class);
 			if (role == Role.PERMIT) {
-				return (library == Library.DLOCK) ? Guard.of(locks.obtainSemaphore(key, scenario.capacity()))
+				return (library == Library.DLOCK) ? locks.obtainSemaphore(key, scenario.capacity())::acquire
 						: redissonSemaphore(key, scenario.capacity());
 			}
 			ReadWriteLock lock = (library == Library.DLOCK) ? locks.obtainReadWriteLock(key)

@@ -3,6 +3,7 @@ package io.dlock.coroutines
 import io.dlock.LockRegistry
 import io.dlock.annotation.SingletonJob
 import io.dlock.annotation.WithLock
+import io.dlock.annotation.WithPermit
 import io.dlock.context.CurrentJob
 import io.dlock.context.CurrentLock
 import io.dlock.reactive.ReactiveLocks
@@ -50,7 +51,7 @@ class DocumentationExamples(
         ReactiveLocks.fromCallable { shipments.ship(order) }.subscribeOn(Schedulers.boundedElastic()).awaitSingle()
     }
 
-    @WithLock(key = ["model"], permits = "20")
+    @WithPermit(key = "model", permits = "20")
     fun answer(prompt: String): Flow<String> = model.stream(prompt)
 
     @SingletonJob(name = "shop-report", maxRetries = 3)

@@ -1,6 +1,7 @@
 package io.dlock.context;
 
 import java.util.List;
+import java.util.Objects;
 
 import io.dlock.Lease;
 import io.dlock.LeaseGroup;
@@ -25,7 +26,7 @@ import io.dlock.internal.core.CallContext;
  * The locks are visible until the call returns, and only on its thread. For asynchronous
  * work, obtain the {@link Lease} first and pass it on. Do not close it, because dlock
  * releases the lock. Locks that are held only through {@code lock()} or {@code acquire()}
- * are not visible to this class.
+ * are not visible to this class, and neither are the permits of a semaphore.
  * <p>
  * In Reactor operators and Kotlin coroutines, use this class inside
  * {@link io.dlock.reactive.ReactiveLocks#fromCallable}.
@@ -83,7 +84,7 @@ public final class CurrentLock {
 	 * @throws IllegalStateException if no call is running on the current thread
 	 */
 	public static LeaseGroup leases() {
-		return context().leases();
+		return Objects.requireNonNull(context().innermostLeases());
 	}
 
 	/**
@@ -103,12 +104,12 @@ public final class CurrentLock {
 
 	private static CallContext context() {
 		CallContext context = CallContext.current();
-		if (context == null) {
+		if (context == null || context.innermostLeases() == null) {
 			throw new IllegalStateException("No annotated method or lock callback is running on this"
 					+ " thread. Self-invocation bypasses the proxy, so call the method from another bean. After lock(),"
 					+ " use currentLease(). To use a lock on another thread, pass its Lease. In a unit test, use"
 					+ " TestLocks.runJob. In reactive code, use ReactiveLocks.fromCallable."
-					+ " The annotations have no effect if dlock.enabled is false");
+					+ " A permit is not a lock." + " The annotations have no effect if dlock.enabled is false");
 		}
 		return context;
 	}

@@ -37,7 +37,8 @@ public final class LockAcquiredEvent extends LockEvent {
 	/**
 	 * Returns the {@linkplain io.dlock.Lease#fencingToken() fencing token} of the new
 	 * lease.
-	 * @return the fencing token
+	 * @return the fencing token, which is meaningless for a
+	 * {@linkplain LockKind#SEMAPHORE permit}
 	 */
 	public long getFencingToken() {
 		return this.fencingToken;

@@ -52,7 +52,8 @@ public final class LockLostEvent extends LockEvent {
 	/**
 	 * Returns the {@linkplain io.dlock.Lease#fencingToken() fencing token} of the lost
 	 * lease.
-	 * @return the fencing token
+	 * @return the fencing token, which is meaningless for a
+	 * {@linkplain LockKind#SEMAPHORE permit}
 	 */
 	public long getFencingToken() {
 		return this.fencingToken;

@@ -18,11 +18,13 @@ import java.util.concurrent.atomic.LongAdder;
 import io.dlock.DistributedLock;
 import io.dlock.DistributedReadWriteLock;
 import io.dlock.Lease;
+import io.dlock.LockOptions;
 import io.dlock.LockRegistry;
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.annotation.MisfirePolicy;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.context.CurrentJob;
+import io.dlock.internal.core.PermitLeases;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;
 
@@ -167,7 +169,8 @@ final class FailoverLoad implements AutoCloseable {
 			runInLoop(this::tryLongKey);
 			runInLoop(this::contend);
 			for (int i = 0; i < PERMITS; i++) {
-				runInLoop(() -> share(this.locks.obtainSemaphore("semaphore", PERMITS), 1, PERMITS));
+				runInLoop(() -> share(PermitLeases.asLock(this.locks, "semaphore", PERMITS, LockOptions.defaults()), 1,
+						PERMITS));
 				runInLoop(this::readOrWrite);
 			}
 		}

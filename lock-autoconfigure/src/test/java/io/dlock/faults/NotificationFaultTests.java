@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
+import io.dlock.DistributedReadWriteLock;
 import io.dlock.Lease;
 import io.dlock.LockOptions;
 import io.dlock.testing.RedisServer;
@@ -57,9 +58,8 @@ class NotificationFaultTests {
 			.run(address(topology, server, proxy), "dlock.username=waiter", "dlock.password=secret", "dlock.ttl=4s")
 			.awaitConnected();
 		Lease lease = others.locks().obtain("orders", LONG_TTL).acquire();
-		CompletableFuture<Lease> first = waiter.locks()
-			.obtain("orders", shared ? LONG_TTL.withShared() : LONG_TTL)
-			.acquireAsync();
+		DistributedReadWriteLock orders = waiter.locks().obtainReadWriteLock("orders", LONG_TTL);
+		CompletableFuture<Lease> first = (shared ? orders.readLock() : orders.writeLock()).acquireAsync();
 		waiter.events().await("Listening orders");
 
 		if (fault != null) {

@@ -60,7 +60,7 @@ public final class RecordingListener implements ApplicationListener<LockEvent>, 
 	}
 
 	private void write(LockEvent event, long token, HistoryEntry.EventType type, String reason) {
-		boolean shared = event.getKind() == LockKind.SEMAPHORE || event.getKind() == LockKind.SHARED_LOCK;
+		boolean shared = event.getKind() == LockKind.SEMAPHORE || event.getKind() == LockKind.READ_LOCK;
 		this.journal.accept(
 				new HistoryEntry.Event(this.node, event.getKey(), token, shared, type, reason, this.clock.getAsLong()));
 	}

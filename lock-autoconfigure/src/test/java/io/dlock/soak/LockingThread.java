@@ -21,12 +21,15 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
 import io.dlock.DistributedLock;
+import io.dlock.DistributedSemaphore;
 import io.dlock.Lease;
 import io.dlock.LockException;
 import io.dlock.LockLostException;
 import io.dlock.LockRegistry;
 import io.dlock.LockStoreUnavailableException;
+import io.dlock.Permit;
 import io.dlock.history.HistoryEntry;
+import io.dlock.internal.core.PermitLeases;
 import io.dlock.testing.TestApplication;
 import org.jspecify.annotations.Nullable;
 
@@ -180,7 +183,9 @@ final class LockingThread implements Runnable {
 		HistoryEntry.FailureReason reason = method.isTimed() ? HistoryEntry.FailureReason.TIMED_OUT
 				: HistoryEntry.FailureReason.HELD;
 		try {
-			held = acquire(method, target.obtain(this.node.locks()), timeout);
+			held = target.isSemaphore()
+					? acquire(method, this.node.locks().obtainSemaphore(key, target.limit()), timeout)
+					: acquire(method, target.obtain(this.node.locks()), timeout);
 		}
 		catch (InterruptedException ex) {
 			reason = HistoryEntry.FailureReason.INTERRUPTED;
@@ -231,8 +236,19 @@ final class LockingThread implements Runnable {
 			case ACQUIRE -> handle(lock.acquire());
 			case TRY_ACQUIRE -> lock.tryAcquire().map(LockingThread::handle).orElse(null);
 			case TIMED_TRY_ACQUIRE -> lock.tryAcquire(timeout).map(LockingThread::handle).orElse(null);
-			case TIMED_ACQUIRE_ASYNC -> await(lock.acquireAsync(), timeout);
+			case TIMED_ACQUIRE_ASYNC -> handle(await(lock.acquireAsync(), timeout));
 		};
+	}
+
+	private static @Nullable Held acquire(AcquireMethod method, DistributedSemaphore semaphore, Duration timeout)
+			throws Exception {
+		Permit permit = switch (method) {
+			case LOCK, LOCK_TWICE, LOCK_INTERRUPTIBLY, ACQUIRE -> semaphore.acquire();
+			case TRY_LOCK, TRY_ACQUIRE -> semaphore.tryAcquire().orElse(null);
+			case TIMED_TRY_LOCK, TIMED_TRY_ACQUIRE -> semaphore.tryAcquire(timeout).orElse(null);
+			case TIMED_ACQUIRE_ASYNC -> await(semaphore.acquireAsync(), timeout);
+		};
+		return (permit != null) ? new Held(PermitLeases.of(permit), permit::close) : null;
 	}
 
 	private static Held owned(DistributedLock lock) {
@@ -262,9 +278,9 @@ final class LockingThread implements Runnable {
 		});
 	}
 
-	private static Held await(CompletableFuture<Lease> future, Duration timeout) throws Exception {
+	private static <T> T await(CompletableFuture<T> future, Duration timeout) throws Exception {
 		try {
-			return handle(future.get(timeout.toNanos(), TimeUnit.NANOSECONDS));
+			return future.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
 		}
 		catch (ExecutionException ex) {
 			throw (ex.getCause() instanceof LockException expected) ? expected : ex;
@@ -364,12 +380,12 @@ final class LockingThread implements Runnable {
 			return new Target(key, 0);
 		}
 
+		boolean isSemaphore() {
+			return this.limit != 0 && this.limit != READER;
+		}
+
 		DistributedLock obtain(LockRegistry locks) {
-			return switch (this.limit) {
-				case 0 -> locks.obtain(this.key);
-				case READER -> locks.obtainReadWriteLock(this.key).readLock();
-				default -> locks.obtainSemaphore(this.key, this.limit);
-			};
+			return (this.limit == READER) ? locks.obtainReadWriteLock(this.key).readLock() : locks.obtain(this.key);
 		}
 
 	}

@@ -32,7 +32,8 @@ import org.springframework.context.ApplicationListener;
  * <p>
  * The simulated instance always holds a key exclusively, so it takes all permits of a
  * semaphore, or the write lock of a read-write lock. {@link #expire(String)} and
- * {@link #takeOver(String)} end all permits and read locks of their key.
+ * {@link #takeOver(String)} end all permits and read locks of their key. As in
+ * production, the work of those permits continues.
  * <p>
  * The registry is thread-safe. Call the other methods from one thread at a time.
  *

@@ -11,19 +11,18 @@ import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import io.dlock.DistributedLock;
+import io.dlock.DistributedSemaphore;
 import io.dlock.Lease;
-import io.dlock.LockKind;
 import io.dlock.LockOptions;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.LockStoreUnavailableException;
+import io.dlock.Permit;
 import io.dlock.context.CurrentJob;
 import io.dlock.context.CurrentLock;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -60,38 +59,52 @@ class TestLocksTests {
 		assertThat(this.lock.tryAcquire()).isPresent();
 	}
 
-	@ParameterizedTest
-	@EnumSource(names = { "SEMAPHORE", "SHARED_LOCK" })
-	void holdElsewhereExcludesSharedHolders(LockKind kind) throws Exception {
+	@Test
+	void holdElsewhereExcludesReaders() throws Exception {
 		this.locks.holdElsewhere("orders");
-		assertThat(shared(kind).tryAcquire(Duration.ofHours(1))).isEmpty();
+		assertThat(readLock().tryAcquire(Duration.ofHours(1))).isEmpty();
 		this.locks.releaseElsewhere("orders");
-		assertThat(shared(kind).tryAcquire()).isPresent();
+		assertThat(readLock().tryAcquire()).isPresent();
 		assertThatIllegalStateException().isThrownBy(() -> this.locks.holdElsewhere("orders"));
 	}
 
-	@ParameterizedTest
-	@EnumSource(names = { "SEMAPHORE", "SHARED_LOCK" })
-	void expireAndTakeOverEndAllSharedLeases(LockKind kind) throws Exception {
-		try (Lease first = shared(kind).acquire(); Lease second = shared(kind).acquire()) {
+	@Test
+	void expireAndTakeOverEndAllReadLocks() throws Exception {
+		try (Lease first = readLock().acquire(); Lease second = readLock().acquire()) {
 			this.locks.advance(Duration.ofMinutes(1));
 			assertThat(List.of(first, second)).allMatch(Lease::isValid);
 			this.locks.expire("orders");
 			assertThat(List.of(first, second)).noneMatch(Lease::isValid);
 			assertThat(this.locks.registry().holder("orders")).isEmpty();
 		}
-		try (Lease first = shared(kind).acquire(); Lease second = shared(kind).acquire()) {
+		try (Lease first = readLock().acquire(); Lease second = readLock().acquire()) {
 			this.locks.takeOver("orders");
 			assertThat(List.of(first, second)).noneMatch(Lease::isValid);
 		}
-		assertThat(shared(kind).tryAcquire()).isEmpty();
+		assertThat(readLock().tryAcquire()).isEmpty();
 		this.locks.reset();
-		assertThat(shared(kind).tryAcquire()).isPresent();
+		assertThat(readLock().tryAcquire()).isPresent();
 	}
 
-	private DistributedLock shared(LockKind kind) {
-		return (kind == LockKind.SEMAPHORE) ? this.locks.registry().obtainSemaphore("orders", 2)
-				: this.locks.registry().obtainReadWriteLock("orders").readLock();
+	@Test
+	void holdElsewhereTakesAllPermits() throws Exception {
+		this.locks.holdElsewhere("orders");
+		assertThat(this.locks.registry().obtainSemaphore("orders", 2).tryAcquire(Duration.ofHours(1))).isEmpty();
+	}
+
+	@Test
+	void workContinuesWhenItsPermitExpiresOrIsTakenOver() throws Exception {
+		DistributedSemaphore semaphore = this.locks.registry().obtainSemaphore("orders", 2);
+		try (Permit permit = semaphore.acquire()) {
+			semaphore.run(() -> this.locks.expire("orders"));
+			assertThat(permit.isValid()).isFalse();
+		}
+		semaphore.run(() -> this.locks.takeOver("orders"));
+		assertThat(semaphore.tryAcquire()).isEmpty();
+	}
+
+	private DistributedLock readLock() {
+		return this.locks.registry().obtainReadWriteLock("orders").readLock();
 	}
 
 	@Test

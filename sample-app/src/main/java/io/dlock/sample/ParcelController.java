@@ -2,7 +2,7 @@ package io.dlock.sample;
 
 import java.util.concurrent.TimeUnit;
 
-import io.dlock.annotation.WithLock;
+import io.dlock.annotation.WithPermit;
 
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
@@ -16,7 +16,7 @@ import org.springframework.web.bind.annotation.RestController;
 class ParcelController {
 
 	@GetMapping("/parcels/{id}")
-	@WithLock(key = "carrier", permits = "${carrier.max-calls}")
+	@WithPermit(key = "carrier", permits = "${carrier.max-calls}")
 	String track(@PathVariable long id) throws InterruptedException {
 		TimeUnit.SECONDS.sleep(1);
 		return "Parcel " + id + " is on its way";

@@ -11,6 +11,7 @@ import java.util.stream.Stream;
 
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
+import io.dlock.Permit;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.lettuce.core.RedisClient;
@@ -76,7 +77,7 @@ class DashboardTests {
 		try (ConfigurableApplicationContext shop = startInstance("web-1", EmptyApplication.class, Shop.class);
 				ConfigurableApplicationContext other = startInstance("web-2", EmptyApplication.class);
 				Lease order = shop.getBean(LockRegistry.class).obtain("order:4711").acquire()) {
-			List<Lease> permits = Stream.of(shop, shop, other, other, other)
+			List<Permit> permits = Stream.of(shop, shop, other, other, other)
 				.map(DashboardTests::acquirePermit)
 				.toList();
 			Browser.setSize(this.browser, 1240, 870);
@@ -95,7 +96,7 @@ class DashboardTests {
 			Browser.screenshot(this.browser, "dashboard");
 			Browser.setColorScheme(this.browser, "dark");
 			Browser.screenshot(this.browser, "dashboard-dark");
-			permits.forEach(Lease::close);
+			permits.forEach(Permit::close);
 		}
 	}
 
@@ -105,7 +106,7 @@ class DashboardTests {
 				"--dlock.leader-election.keys=", "--spring.application.name=shop");
 	}
 
-	private static Lease acquirePermit(ConfigurableApplicationContext instance) {
+	private static Permit acquirePermit(ConfigurableApplicationContext instance) {
 		return instance.getBean(LockRegistry.class).obtainSemaphore("payment-provider", 5).acquireAsync().join();
 	}
 

@@ -4,9 +4,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.FutureTask;
 
-import io.dlock.DistributedLock;
-import io.dlock.Lease;
+import io.dlock.DistributedSemaphore;
 import io.dlock.LockRegistry;
+import io.dlock.Permit;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.beans.factory.annotation.Autowired;
@@ -36,9 +36,9 @@ class SampleApplicationTests {
 	@Test
 	void parcelRequestWaitsForPermit(@Autowired ParcelController parcels, @Autowired LockRegistry locks,
 			@Autowired LockEventRecorder events) throws Exception {
-		DistributedLock carrier = locks.obtainSemaphore("carrier", 2);
+		DistributedSemaphore carrier = locks.obtainSemaphore("carrier", 2);
 		FutureTask<String> request = new FutureTask<>(() -> parcels.track(7));
-		try (Lease first = carrier.acquire(); Lease second = carrier.acquire()) {
+		try (Permit first = carrier.acquire(); Permit second = carrier.acquire()) {
 			new Thread(request).start();
 			await().until(() -> events.getEntries()
 				.stream()

@@ -17,8 +17,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.boot.context.properties.bind.BindResult;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationContext;
-import org.springframework.core.env.Environment;
 import org.springframework.expression.ParseException;
 import org.springframework.format.datetime.standard.DurationFormatterUtils;
 import org.springframework.util.Assert;
@@ -33,6 +34,9 @@ import org.springframework.util.Assert;
  * versions would not exclude each other during a rolling deployment.
  */
 public final class AttributeResolver {
+
+	/** The default of {@code dlock.wait-timeout}. */
+	private static final Duration DEFAULT_WAIT_TIMEOUT = Duration.ofSeconds(30);
 
 	private static final Logger logger = LoggerFactory.getLogger(AttributeResolver.class);
 
@@ -121,6 +125,16 @@ public final class AttributeResolver {
 		return options.withMaxHold(maxHold);
 	}
 
+	Duration parseWaitTimeout(String value) {
+		Duration declared = parseOptionalDuration("waitTimeout", value);
+		if (declared != null) {
+			return declared;
+		}
+		BindResult<Duration> configured = Binder.get(this.context.getEnvironment())
+			.bind("dlock.wait-timeout", Duration.class);
+		return configured.isBound() ? configured.get() : DEFAULT_WAIT_TIMEOUT;
+	}
+
 	@Nullable Duration parseOptionalDuration(String attribute, String value) {
 		return resolve(attribute, value).isBlank() ? null : parseDuration(attribute, value);
 	}
@@ -165,10 +179,6 @@ public final class AttributeResolver {
 	/** Returns a supplier of a bean, including its proxy. */
 	public Supplier<Object> beanSupplier(TargetBean bean) {
 		return () -> this.context.getBean(bean.name());
-	}
-
-	Environment environment() {
-		return this.context.getEnvironment();
 	}
 
 }

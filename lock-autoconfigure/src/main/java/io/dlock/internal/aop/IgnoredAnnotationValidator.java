@@ -132,7 +132,7 @@ public final class IgnoredAnnotationValidator {
 			if (!overridden || effective.getType().equals(WithLock.class)) {
 				throw invalid(method, ("Found two lock annotations, %s and %s, but only"
 						+ " one can take effect. Remove one of them. To acquire several locks, list all keys in a single"
-						+ " @WithLock")
+						+ " @WithLock. To take several permits, nest the calls")
 					.formatted(describe(effective), describe(other)));
 			}
 			replaced.add(describe(other));

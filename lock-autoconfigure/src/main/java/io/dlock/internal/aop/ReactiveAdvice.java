@@ -12,8 +12,11 @@ import org.jspecify.annotations.Nullable;
  */
 public interface ReactiveAdvice {
 
-	/** Returns a result that acquires the locks and proceeds for each subscription. */
-	Object lock(WithLockInterceptor interceptor, WithLockAttribute attribute, MethodInvocation invocation);
+	/**
+	 * Returns a result that acquires the locks or the permit and proceeds for each
+	 * subscription.
+	 */
+	Object lock(AdmissionInterceptor interceptor, AdmissionAttribute attribute, MethodInvocation invocation);
 
 	/**
 	 * Proceeds as the innermost advice of a locked method, which runs inside the method's

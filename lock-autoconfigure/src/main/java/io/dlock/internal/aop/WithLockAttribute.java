@@ -3,9 +3,14 @@ package io.dlock.internal.aop;
 import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.Stream;
 
+import io.dlock.DistributedLock;
 import io.dlock.LockOptions;
+import io.dlock.LockRegistry;
 import io.dlock.annotation.WithLock;
+import io.dlock.internal.core.AdmissionRequest;
+import io.dlock.internal.core.LockRequest;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,15 +19,29 @@ import org.jspecify.annotations.Nullable;
  * @param method the annotated method
  * @param name the bean and method name
  * @param keys the templates of the lock keys
+ * @param shared whether the method acquires read locks
  * @param waitTimeout how long a call waits for the locks
  * @param lockOptions the options with which the locks are obtained
  */
-public record WithLockAttribute(Method method, String name, List<KeyTemplate> keys, Duration waitTimeout,
-		LockOptions lockOptions) implements LockAttribute {
+record WithLockAttribute(Method method, String name, List<KeyTemplate> keys, boolean shared, Duration waitTimeout,
+		LockOptions lockOptions) implements AdmissionAttribute {
 
-	/** Returns the distinct keys for a call, sorted to prevent deadlocks. */
-	public List<String> resolveKeys(@Nullable Object[] arguments) {
-		return this.keys.stream().map((key) -> key.evaluate(arguments)).distinct().sorted().toList();
+	/** Sorts the keys to prevent deadlocks. */
+	@Override
+	public AdmissionRequest createRequest(LockRegistry registry, @Nullable Object[] arguments) {
+		Stream<String> resolved = this.keys.stream().map((key) -> key.evaluate(arguments)).distinct().sorted();
+		return new LockRequest(resolved.map((key) -> obtainLock(key, registry)).toList(), this.waitTimeout);
+	}
+
+	@Override
+	public DistributedLock obtainLock(String key, LockRegistry registry) {
+		return this.shared ? registry.obtainReadWriteLock(key, this.lockOptions).readLock()
+				: AdmissionAttribute.super.obtainLock(key, registry);
+	}
+
+	@Override
+	public String observationName() {
+		return "dlock.locked.call";
 	}
 
 	@Override

@@ -1,6 +1,7 @@
 /**
  * Finds lock annotations and runs a method under its locks. This package implements
- * {@link io.dlock.annotation.WithLock}. Other packages add an annotation by supplying a
+ * {@link io.dlock.annotation.WithLock} and {@link io.dlock.annotation.WithPermit}. Other
+ * packages add an annotation by supplying a
  * {@link io.dlock.internal.aop.LockAnnotationParser} and, if calls of the method are to
  * be intercepted, a {@link io.dlock.internal.aop.LockInterceptor}.
  * <p>
@@ -15,7 +16,8 @@
  * <ol>
  * <li>{@link io.dlock.internal.aop.PreLockCheckInterceptor} applies security and
  * validation, so that a call that will be rejected never waits for the lock.
- * <li>{@link io.dlock.internal.aop.WithLockInterceptor} acquires the locks.
+ * <li>{@link io.dlock.internal.aop.AdmissionInterceptor} acquires the locks or the
+ * permit.
  * <li>{@link io.dlock.internal.aop.LockedInvocation} invokes the method as an
  * {@link io.dlock.internal.core.InterruptibleCall}, and releases the locks when the work
  * has completed.

@@ -30,6 +30,8 @@ final class ActiveLocks implements LockStateMachine.Owner {
 
 	private final LeaseRenewer leaseRenewer;
 
+	private final OpenPermits permits;
+
 	private final Timer timer;
 
 	private final EventPublisher events;
@@ -58,6 +60,7 @@ final class ActiveLocks implements LockStateMachine.Owner {
 		this.outageTracker = outageTracker;
 		this.releaseRetrier = releaseRetrier;
 		this.leaseRenewer = new LeaseRenewer(store, outageTracker, timer, this.stateMachines.values());
+		this.permits = new OpenPermits(timer, events);
 		this.timer = timer;
 		this.events = events;
 		this.threadLeases = threadLeases;
@@ -121,6 +124,10 @@ final class ActiveLocks implements LockStateMachine.Owner {
 	@Override
 	public boolean discard(LockStateMachine stateMachine) {
 		return this.stateMachines.remove(stateMachine.id(), stateMachine);
+	}
+
+	OpenPermits permits() {
+		return this.permits;
 	}
 
 	/** Returns the number of state machines and queues, which is zero when idle. */

@@ -8,7 +8,6 @@ import java.util.stream.Stream;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
-import io.dlock.LeaseGroup;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * through which it can reenter them.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // Every outcome completes the result.
-public final class AsyncAcquisition {
+final class AsyncAcquisition {
 
 	private final List<DistributedLock> locks;
 
@@ -27,7 +26,7 @@ public final class AsyncAcquisition {
 
 	private final long startNanos = System.nanoTime();
 
-	private final CompletableFuture<LeaseGroup> result = new CompletableFuture<>();
+	private final CompletableFuture<Admission> result = new CompletableFuture<>();
 
 	private AsyncAcquisition(List<DistributedLock> locks, Duration timeout, List<Lease> held) {
 		this.locks = locks;
@@ -43,7 +42,7 @@ public final class AsyncAcquisition {
 	 * @return the leases. Cancelling the future ends the wait and releases the locks that
 	 * have been acquired
 	 */
-	public static CompletableFuture<LeaseGroup> start(List<DistributedLock> locks, Duration timeout, List<Lease> held) {
+	static CompletableFuture<Admission> start(List<DistributedLock> locks, Duration timeout, List<Lease> held) {
 		AsyncAcquisition acquisition = new AsyncAcquisition(locks, timeout, held);
 		acquisition.acquireNext(List.of());
 		return acquisition.result;
@@ -69,7 +68,7 @@ public final class AsyncAcquisition {
 		});
 	}
 
-	private void finish(LeaseGroup leases) {
+	private void finish(DefaultLeaseGroup leases) {
 		if (!leases.isValid()) {
 			// A lease was lost while waiting for a later lock, so start again.
 			leases.releaseAsync().whenComplete((released, ex) -> acquireNext(List.of()));
@@ -86,10 +85,7 @@ public final class AsyncAcquisition {
 				return CompletableFuture.completedFuture(Optional.of(reentered));
 			}
 			Duration remaining = this.timeout.minusNanos(System.nanoTime() - this.startNanos);
-			// The context tells a graceful shutdown that work in progress needs the lock.
-			return this.held.isEmpty() ? lock.tryAcquireAsync(remaining)
-					: new CallContext(null, new DefaultLeaseGroup(this.held), null)
-						.run(() -> lock.tryAcquireAsync(remaining));
+			return CallContext.requestOnBehalfOf(this.held, () -> lock.tryAcquireAsync(remaining));
 		}
 		catch (RuntimeException | Error ex) {
 			return CompletableFuture.failedFuture(ex);
@@ -98,24 +94,13 @@ public final class AsyncAcquisition {
 
 	/** Returns an additional handle if the caller already holds the lock. */
 	private @Nullable Lease reenter(DefaultDistributedLock lock) {
-		for (Lease candidate : this.held) {
-			if (candidate instanceof LeaseHandle handle && isOpenHandleOf(lock, handle)) {
-				handle.lease().definition().assertCovers(lock.definition());
-				handle.lease().assertHeld();
-				if (lock.definition().isPermit()) {
-					// Nested calls may be concurrent, so each one needs its own permit.
-					handle.lease().definition().assertAdmitsPermit(lock.definition());
-					return null;
-				}
-				return LeaseHandle.share(handle.lease());
-			}
+		HeldLease lease = lock.threadLeases().findAmong(this.held, lock.key());
+		if (lease == null) {
+			return null;
 		}
-		return null;
-	}
-
-	private static boolean isOpenHandleOf(DefaultDistributedLock lock, LeaseHandle handle) {
-		boolean sameRegistry = handle.lease().threadLeases() == lock.threadLeases();
-		return sameRegistry && handle.key().equals(lock.key()) && !handle.isClosed();
+		lease.definition().assertCovers(lock.definition());
+		lease.assertHeld();
+		return LeaseHandle.share(lease);
 	}
 
 }

@@ -1,8 +1,10 @@
 package io.dlock.internal.core;
 
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 import io.dlock.Lease;
 import io.dlock.LeaseGroup;
@@ -10,9 +12,9 @@ import io.dlock.LockedCallable;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The locks and the job of an annotated method or a callback. Each context links to that
- * of the enclosing call, so nested code sees every lock that it relies on and the job
- * that it is part of. A context is immutable.
+ * The locks, the permit and the job of an annotated method or a callback. Each context
+ * links to that of the enclosing call, so nested code sees every lock that it relies on
+ * and the job that it is part of. A context is immutable.
  */
 public final class CallContext {
 
@@ -22,17 +24,16 @@ public final class CallContext {
 
 	private final LeaseGroup leases;
 
+	private final @Nullable DefaultPermit permit;
+
 	private final @Nullable JobAttempt job;
 
-	/**
-	 * Creates the context of a call that is about to begin.
-	 * @param outer the context of the enclosing call, if any
-	 * @param leases the leases of this call
-	 * @param job the job that begins with this call, or {@code null} to inherit the job
-	 */
-	public CallContext(@Nullable CallContext outer, LeaseGroup leases, @Nullable JobAttempt job) {
+	/** See {@link Admission#createContext}. */
+	CallContext(@Nullable CallContext outer, LeaseGroup leases, @Nullable DefaultPermit permit,
+			@Nullable JobAttempt job) {
 		this.outer = outer;
 		this.leases = leases;
+		this.permit = permit;
 		this.job = (job == null && outer != null) ? outer.job : job;
 	}
 
@@ -45,6 +46,20 @@ public final class CallContext {
 	public static @Nullable JobAttempt currentJob() {
 		CallContext context = current.get();
 		return (context != null) ? context.job : null;
+	}
+
+	/** Returns the leases of the permits that the calls on this thread hold. */
+	static List<Lease> currentPermits() {
+		CallContext context = current.get();
+		return (context != null) ? context.allPermits() : List.of();
+	}
+
+	/**
+	 * Makes a request for a caller that no thread represents. If it holds any leases, the
+	 * context tells a graceful shutdown that work in progress needs the request.
+	 */
+	static <T> T requestOnBehalfOf(List<Lease> held, Supplier<T> request) {
+		return held.isEmpty() ? request.get() : DefaultLeaseGroup.EMPTY.createContext(null, null).run(request::get);
 	}
 
 	/** Whether this thread is executing a job, directly or through nested calls. */
@@ -69,18 +84,62 @@ public final class CallContext {
 		return this.job;
 	}
 
-	/** Returns the leases of this call, without those of enclosing calls. */
+	/** Returns the locks of this call, without those of enclosing calls. */
 	public LeaseGroup leases() {
 		return this.leases;
 	}
 
-	/** Returns the leases of this call and of all enclosing calls, innermost first. */
+	/** Returns the locks of the innermost call that has any, or {@code null}. */
+	public @Nullable LeaseGroup innermostLeases() {
+		return chain().map(CallContext::leases).filter((group) -> !group.leases().isEmpty()).findFirst().orElse(null);
+	}
+
+	/** Returns the locks of this call and of all enclosing calls, innermost first. */
 	public List<Lease> allLeases() {
-		List<Lease> all = new ArrayList<>();
-		for (CallContext context = this; context != null; context = context.outer) {
-			all.addAll(context.leases.leases());
-		}
-		return all;
+		return chain().flatMap((context) -> context.leases.leases().stream()).toList();
+	}
+
+	/** Returns the leases of the permits of this call and of all enclosing calls. */
+	public List<Lease> allPermits() {
+		return permits().<Lease>map(DefaultPermit::handle).toList();
+	}
+
+	/** Returns whether this call or an enclosing one holds a permit and has to stop. */
+	public boolean isPermitStopped() {
+		return permits().anyMatch((held) -> held.stopReason() != null);
+	}
+
+	/**
+	 * Returns whether this call has closed what it held, which may also have been lost.
+	 */
+	public boolean hasEnded() {
+		List<Lease> own = (this.permit != null) ? this.permit.leases() : this.leases.leases();
+		return own.stream().anyMatch((lease) -> lease instanceof LeaseHandle handle && handle.isClosed());
+	}
+
+	/**
+	 * Returns a copy that keeps the locks and permits of all calls until it is
+	 * {@linkplain #release() released}, for nested work that may outlive them.
+	 */
+	public CallContext retain() {
+		return new CallContext((this.outer != null) ? this.outer.retain() : null,
+				RetainedLeases.retain(this.leases.leases()), (this.permit != null) ? this.permit.retain() : null,
+				this.job);
+	}
+
+	/** Releases a context that {@link #retain()} has returned, without blocking. */
+	@SuppressWarnings("FutureReturnValueIgnored")
+	public void release() {
+		new DefaultLeaseGroup(allLeases()).releaseAsync();
+		permits().forEach(DefaultPermit::releaseAsync);
+	}
+
+	private Stream<DefaultPermit> permits() {
+		return chain().map((context) -> context.permit).filter(Objects::nonNull);
+	}
+
+	private Stream<CallContext> chain() {
+		return Stream.iterate(this, Objects::nonNull, (context) -> context.outer);
 	}
 
 	/**

@@ -3,8 +3,10 @@ package io.dlock.internal.core;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 
 import io.dlock.LockKind;
+import io.dlock.LossReason;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -76,7 +78,7 @@ final class GracefulShutdown {
 		awaitWorkDuringGracePeriod();
 		if (this.interrupted || System.nanoTime() - this.gracePeriodEnd >= 0) {
 			leasesInUse().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
-			await(this::isWorkFinished);
+			awaitStoppedWork();
 		}
 		// Destruction callbacks run on this thread. Other threads are admitted again only
 		// if there was no backlog, which would start work for which no time is left.
@@ -98,7 +100,7 @@ final class GracefulShutdown {
 		// A waiter may have been granted its lock just before it was cancelled.
 		awaitWorkDuringGracePeriod();
 		this.locks.leases().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
-		await(this::isWorkFinished);
+		awaitStoppedWork();
 		await(this.releases::isIdle);
 		awaitJobOutcomes();
 		if (this.releases.hasPendingLeases()) {
@@ -136,11 +138,17 @@ final class GracefulShutdown {
 	 * Returns the leases under which other threads may be working, except leaderships.
 	 */
 	private List<HeldLease> leasesInUse() {
-		return this.locks.leases()
-			.stream()
+		return Stream.concat(this.locks.leases().stream(), this.locks.permits().leases().stream())
+			.distinct()
 			.filter((lease) -> lease.definition().kind() != LockKind.LEADERSHIP && !this.locks.isStartupLease(lease))
 			.filter((lease) -> lease.isUsedOutside(this.shutdownThreadId) || lease.isBeingReleased())
 			.toList();
+	}
+
+	/** Also stops the work of permits that were lost earlier, which has continued. */
+	private void awaitStoppedWork() {
+		leasesInUse().forEach((lease) -> this.locks.permits().stop(lease, LossReason.SHUTDOWN));
+		await(this::isWorkFinished);
 	}
 
 	private boolean isWorkFinished() {

@@ -21,7 +21,7 @@ public interface InternalRegistry extends InspectableRegistry {
 	 * Returns a lock with the settings that only jobs and workers need.
 	 * @param key the key of the lock
 	 * @param kind the purpose of the lock. A leadership keeps waiting through any outage
-	 * @param options the options of the lock, which must agree with its kind
+	 * @param options the options of the lock
 	 * @param minHold how long the lock stays taken, even if it is released earlier
 	 * @param metadata what to write atomically with the grant, or {@code null}. If a
 	 * later holder has written the same entry, the lock counts as held. Do not wait for
@@ -31,6 +31,16 @@ public interface InternalRegistry extends InspectableRegistry {
 	 */
 	DistributedLock obtain(String key, LockKind kind, LockOptions options, Duration minHold,
 			@Nullable Metadata metadata);
+
+	/**
+	 * Returns a semaphore for an annotated method.
+	 * @param key the key of the semaphore
+	 * @param permits the maximum number of concurrent holders
+	 * @param options the options of each permit
+	 * @param name the name of the method for meters, or {@code null}
+	 * @return the semaphore
+	 */
+	DefaultSemaphore obtainSemaphore(String key, int permits, LockOptions options, @Nullable String name);
 
 	/**
 	 * Writes a metadata entry of a lock, even while another instance holds the lock,

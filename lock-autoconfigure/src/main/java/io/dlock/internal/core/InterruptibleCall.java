@@ -61,6 +61,16 @@ public final class InterruptibleCall {
 		return scheduler;
 	}
 
+	/** Runs a callback on the current thread, and then closes its admission. */
+	static <T, E extends Exception> T runAndClose(Admission admission, LockedCallable<T, E> work) throws E {
+		try (admission) {
+			InterruptibleCall call = new InterruptibleCall("The callback under '" + admission.keys() + "'",
+					admission.createContext(CallContext.current(), null));
+			admission.onStop((lease) -> call.stop());
+			return call.run(() -> admission.enter(work));
+		}
+	}
+
 	/** Runs the work on the current thread. Neither enters nor releases the locks. */
 	public <T, E extends Exception> T run(LockedCallable<T, E> work) throws E {
 		boolean interruptedOnEntry = Thread.currentThread().isInterrupted();

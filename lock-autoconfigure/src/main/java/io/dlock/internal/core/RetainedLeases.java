@@ -3,9 +3,7 @@ package io.dlock.internal.core;
 import java.util.ArrayList;
 import java.util.List;
 
-import io.dlock.DistributedLock;
 import io.dlock.Lease;
-import io.dlock.LeaseGroup;
 
 /**
  * Keeps locks held for work that is not bound to a thread, by opening additional
@@ -18,7 +16,7 @@ public final class RetainedLeases {
 	}
 
 	/** Returns a new handle for each lease. The caller must release the group. */
-	public static LeaseGroup retain(List<Lease> leases) {
+	public static DefaultLeaseGroup retain(List<Lease> leases) {
 		List<Lease> retained = new ArrayList<>();
 		for (Lease lease : leases) {
 			if (lease instanceof LeaseHandle handle && !handle.isClosed()) {
@@ -48,23 +46,6 @@ public final class RetainedLeases {
 	 */
 	public static void whenReservationEnds(Lease retained, Runnable action) {
 		((LeaseHandle) retained).lease().whenReservationEnds(action);
-	}
-
-	/** Returns whether a lease of the group has been closed. It may also be lost. */
-	public static boolean isClosed(LeaseGroup group) {
-		return group.leases().stream().anyMatch((lease) -> lease instanceof LeaseHandle handle && handle.isClosed());
-	}
-
-	/** Returns the leases that are not permits. */
-	public static List<Lease> withoutPermits(List<Lease> leases) {
-		return leases.stream()
-			.filter((lease) -> !(lease instanceof LeaseHandle handle && handle.lease().definition().isPermit()))
-			.toList();
-	}
-
-	/** Returns whether a transaction in which the lock is acquired should retain it. */
-	public static boolean isHeldUntilCommit(DistributedLock lock) {
-		return lock instanceof DefaultDistributedLock defaultLock && defaultLock.definition().options().untilCommit();
 	}
 
 }

@@ -1,5 +1,6 @@
 package io.dlock.internal.core;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -109,6 +110,11 @@ final class Waiter {
 		this.implicitTimeout = mayDeadlock && threadLeases.isInTransaction();
 		this.timeoutNanos = this.implicitTimeout ? deadlockThresholdNanos() : timeoutNanos;
 		this.heldKeys = mayDeadlock ? threadLeases.deadlockCandidates() : List.of();
+	}
+
+	/** Converts a timeout to nanoseconds, saturating at {@link #NO_TIMEOUT}. */
+	static long toNanos(Duration timeout) {
+		return TimeUnit.NANOSECONDS.convert(Objects.requireNonNull(timeout, "timeout"));
 	}
 
 	private long deadlockThresholdNanos() {

@@ -5,6 +5,7 @@ import java.util.List;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
+import io.dlock.annotation.WithPermit;
 import io.dlock.internal.lifecycle.ApplicationBeans;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,7 +33,8 @@ class DisabledLocksWarning implements ApplicationListener<ContextRefreshedEvent>
 			return;
 		}
 		ApplicationBeans beans = new ApplicationBeans(context.getBeanFactory());
-		List<String> unprotected = beans.methodsAnnotatedWith(WithLock.class.getName(), SingletonJob.class.getName());
+		List<String> unprotected = beans.methodsAnnotatedWith(WithLock.class.getName(), WithPermit.class.getName(),
+				SingletonJob.class.getName());
 		List<String> workers = beans.methodsAnnotatedWith(SingletonWorker.class.getName());
 		if (unprotected.isEmpty() && workers.isEmpty()) {
 			return;

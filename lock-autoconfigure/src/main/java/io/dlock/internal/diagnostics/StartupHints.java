@@ -5,10 +5,12 @@ import java.util.List;
 import java.util.stream.Stream;
 
 import io.dlock.DistributedLock;
+import io.dlock.DistributedSemaphore;
 import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
+import io.dlock.annotation.WithPermit;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
 import io.dlock.event.LockFailedEvent;
@@ -168,10 +170,9 @@ public final class StartupHints {
 	private boolean appearsToUseLocks() {
 		return this.beans
 			.usesType((type) -> type == LockRegistry.class || type == DistributedLock.class
-					|| type.getName().startsWith("net.javacrumbs.shedlock."))
-				|| !this.beans
-					.methodsAnnotatedWith(WithLock.class.getName(), SingletonJob.class.getName(),
-							SingletonWorker.class.getName(), ApplicationBeans.SCHEDULER_LOCK)
+					|| type == DistributedSemaphore.class || type.getName().startsWith("net.javacrumbs.shedlock."))
+				|| !this.beans.methodsAnnotatedWith(WithLock.class.getName(), WithPermit.class.getName(),
+						SingletonJob.class.getName(), SingletonWorker.class.getName(), ApplicationBeans.SCHEDULER_LOCK)
 					.isEmpty();
 	}
 

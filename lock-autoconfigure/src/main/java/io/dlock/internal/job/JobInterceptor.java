@@ -8,13 +8,13 @@ import java.util.stream.Stream;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
-import io.dlock.LeaseGroup;
 import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.internal.aop.LockAttributeSource;
 import io.dlock.internal.aop.LockInterceptor;
 import io.dlock.internal.aop.LockedInvocation;
 import io.dlock.internal.aop.ReactiveMethods;
+import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.micrometer.observation.ObservationRegistry;
@@ -90,7 +90,7 @@ public final class JobInterceptor implements LockInterceptor {
 		if (lease == null) {
 			return job.skippedResult();
 		}
-		LeaseGroup leases = new DefaultLeaseGroup(List.of(lease));
+		Admission leases = new DefaultLeaseGroup(List.of(lease));
 		return createInvocation(job, CallContext.current(), leases, execution).invoke(invocation);
 	}
 
@@ -112,7 +112,7 @@ public final class JobInterceptor implements LockInterceptor {
 	 * @param outer the context of the enclosing call, if any
 	 * @param execution the claimed execution, or {@code null} for a direct call
 	 */
-	public LockedInvocation createInvocation(JobDefinition job, @Nullable CallContext outer, LeaseGroup leases,
+	public LockedInvocation createInvocation(JobDefinition job, @Nullable CallContext outer, Admission leases,
 			@Nullable ClaimedExecution execution) {
 		return new JobInvocation(job, outer, leases, execution, this.executionLogger, this.observationRegistry);
 	}

@@ -6,9 +6,9 @@ import java.util.Objects;
 import java.util.function.Supplier;
 
 import io.dlock.Lease;
-import io.dlock.LeaseGroup;
 import io.dlock.LossReason;
 import io.dlock.internal.aop.LockedInvocation;
+import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.CallContext.JobAttempt;
 import io.dlock.internal.core.LeaseControl;
@@ -35,10 +35,10 @@ final class JobInvocation extends LockedInvocation {
 	/** When the failed execution will be retried, or {@code null}. */
 	private volatile @Nullable Instant retryTime;
 
-	JobInvocation(JobDefinition job, @Nullable CallContext outer, LeaseGroup leases, @Nullable ClaimedExecution claimed,
-			ExecutionLogger executionLogger, Supplier<ObservationRegistry> observationRegistry) {
-		super(job, new CallContext(outer, leases, startedAttempt(claimed, outer)), "dlock.job.run",
-				observationRegistry);
+	JobInvocation(JobDefinition job, @Nullable CallContext outer, Admission admission,
+			@Nullable ClaimedExecution claimed, ExecutionLogger executionLogger,
+			Supplier<ObservationRegistry> observationRegistry) {
+		super(job, admission, outer, startedAttempt(claimed, outer), "dlock.job.run", observationRegistry);
 		this.job = job;
 		this.claimed = claimed;
 		this.executionLogger = executionLogger;

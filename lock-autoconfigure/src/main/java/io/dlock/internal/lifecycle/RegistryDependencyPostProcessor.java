@@ -2,6 +2,7 @@ package io.dlock.internal.lifecycle;
 
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
+import io.dlock.annotation.WithPermit;
 
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
@@ -15,8 +16,8 @@ public record RegistryDependencyPostProcessor(ConfigurableBeanFactory beanFactor
 
 	@Override
 	public Object postProcessAfterInitialization(Object bean, String beanName) {
-		if (ApplicationBeans.hasMethodAnnotatedWith(bean, WithLock.class.getName(), SingletonJob.class.getName(),
-				ApplicationBeans.SCHEDULER_LOCK)) {
+		if (ApplicationBeans.hasMethodAnnotatedWith(bean, WithLock.class.getName(), WithPermit.class.getName(),
+				SingletonJob.class.getName(), ApplicationBeans.SCHEDULER_LOCK)) {
 			this.beanFactory.registerDependentBean(RegistryLifecycle.REGISTRY, beanName);
 		}
 		return bean;

@@ -1,18 +1,14 @@
 package io.dlock.internal.reactive;
 
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
-import io.dlock.DistributedLock;
 import io.dlock.Lease;
-import io.dlock.LeaseGroup;
-import io.dlock.LockException;
-import io.dlock.internal.core.AsyncAcquisition;
+import io.dlock.internal.core.Admission;
+import io.dlock.internal.core.AdmissionRequest;
 import io.dlock.internal.core.CallContext;
-import io.dlock.internal.core.CallContext.JobAttempt;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.RetainedLeases;
 import org.jspecify.annotations.Nullable;
@@ -25,8 +21,8 @@ import reactor.core.publisher.Operators;
 import reactor.util.context.Context;
 
 /**
- * One subscription to work under locks. It acquires the locks, subscribes to the work,
- * and terminates its subscriber after the release.
+ * One subscription to work under locks or with a permit. It acquires them, subscribes to
+ * the work, and terminates its subscriber after the release.
  * <p>
  * A cancel signal has no response, so cancelled work may still be committing, or waiting
  * for a remote call, when its lock is handed over. Once the work has started, the
@@ -79,100 +75,99 @@ public final class LockedSubscription<T> {
 		sink.onRequest(this.upstream::request).onCancel(() -> this.cancelled.complete(null));
 	}
 
-	/** Returns a publisher that runs the work under a lock for each subscription. */
-	public static <T> Flux<T> withLock(DistributedLock lock, Duration timeout, Publisher<T> work, boolean stream) {
-		return acquiring(List.of(lock), timeout, stream,
-				(enclosing, leases, subscriberContext) -> new LockedWork<>(new CallContext(enclosing, leases, null),
-						work, (failure) -> leases.releaseAsync().thenApply((released) -> failure)));
+	/** Returns a publisher that is admitted and runs the work for each subscription. */
+	public static <T> Flux<T> of(AdmissionRequest request, Publisher<T> work, boolean stream) {
+		return acquiring(request, stream,
+				(enclosing, admission, subscriberContext) -> new LockedWork<>(admission.createContext(enclosing, null),
+						work, (failure) -> admission.releaseAsync().thenApply((released) -> failure)));
 	}
 
-	/**
-	 * Returns a publisher that acquires the locks for each subscription.
-	 * @param locks the distinct locks in key order, all with the same options
-	 */
-	static <T> Flux<T> acquiring(List<DistributedLock> locks, Duration timeout, boolean stream,
-			LockedWork.Factory<T> factory) {
-		return Flux.create((sink) -> new LockedSubscription<>(sink, stream, factory).acquire(locks, timeout));
+	/** Returns a publisher that makes the request for each subscription. */
+	static <T> Flux<T> acquiring(AdmissionRequest request, boolean stream, LockedWork.Factory<T> factory) {
+		return Flux.create((sink) -> new LockedSubscription<>(sink, stream, factory).acquire(request));
 	}
 
 	/**
 	 * Returns a publisher for one subscription, which takes over the given leases.
 	 * @param starter starts the work on the subscribing thread
 	 */
-	static <T> Flux<T> holding(LeaseGroup leases, Executor starter, LockedWork.Factory<T> factory) {
+	static <T> Flux<T> holding(Admission admission, Executor starter, LockedWork.Factory<T> factory) {
 		return Flux.create((sink) -> {
 			LockedSubscription<T> subscription = new LockedSubscription<>(sink, false, factory);
-			starter.execute(() -> subscription.start(leases, subscription.retainEnclosing()));
+			starter.execute(() -> subscription.start(admission, subscription.retainEnclosing()));
 		});
 	}
 
-	private void acquire(List<DistributedLock> locks, Duration timeout) {
-		CompletableFuture<LeaseGroup> acquisition = AsyncAcquisition.start(locks, timeout, reentrantLeases(locks));
+	private void acquire(AdmissionRequest request) {
+		CompletableFuture<Admission> acquisition = request.acquireAsync(heldLeases(request.keys()));
 		this.cancelled.thenRun(() -> acquisition.cancel(false));
-		acquisition.whenComplete((leases, failure) -> {
+		acquisition.whenComplete((admission, failure) -> {
 			if (failure != null) {
 				terminate(failure);
 				return;
 			}
 			// Retain the enclosing locks before the check, because an enclosing stream
 			// cancels this subscription and then releases them.
-			LeaseGroup enclosing = retainEnclosing();
+			CallContext enclosing = retainEnclosing();
 			if (this.cancelled.isDone()) {
-				enclosing.releaseAsync();
-				leases.releaseAsync();
+				enclosing.release();
+				admission.releaseAsync();
 				return;
 			}
-			if (this.transaction != null && RetainedLeases.isHeldUntilCommit(locks.get(0))) {
-				this.transaction.hold(leases.leases());
+			if (this.transaction != null && request.untilCommit()) {
+				this.transaction.hold(admission.leases());
 			}
-			start(leases, enclosing);
+			start(admission, enclosing);
 		});
 	}
 
-	private List<Lease> reentrantLeases(List<DistributedLock> locks) {
+	private List<Lease> heldLeases(List<String> keys) {
 		List<Lease> leases = new ArrayList<>();
 		if (this.caller != null) {
 			leases.addAll(this.caller.allLeases());
+			leases.addAll(this.caller.allPermits());
 		}
 		if (this.blockingCaller != null) {
 			leases.addAll(this.blockingCaller.allLeases());
+			leases.addAll(this.blockingCaller.allPermits());
 		}
 		if (this.transaction != null) {
-			leases.addAll(this.transaction.leasesOf(locks));
+			leases.addAll(this.transaction.leasesOf(keys));
 		}
 		return leases;
 	}
 
-	/** The caller's locks must stay held even if this work outlives the caller. */
-	private LeaseGroup retainEnclosing() {
-		return RetainedLeases.retain((this.caller != null) ? this.caller.allLeases() : List.of());
+	/** What the caller holds must stay held even if this work outlives the caller. */
+	private CallContext retainEnclosing() {
+		if (this.caller != null) {
+			return this.caller.retain();
+		}
+		return DefaultLeaseGroup.EMPTY.createContext(null,
+				(this.blockingCaller != null) ? this.blockingCaller.job() : null);
 	}
 
-	private void start(LeaseGroup leases, LeaseGroup enclosing) {
+	private void start(Admission admission, CallContext enclosing) {
 		LockedWork<T> work;
 		try {
-			work = this.factory.create(new CallContext(null, enclosing, callerJob()), leases, this.sink.contextView());
+			work = this.factory.create(enclosing, admission, this.sink.contextView());
 		}
 		catch (RuntimeException | Error ex) {
-			enclosing.releaseAsync();
-			leases.releaseAsync().whenComplete((released, releaseFailure) -> terminate(ex));
+			enclosing.release();
+			admission.releaseAsync().whenComplete((released, releaseFailure) -> terminate(ex));
 			return;
 		}
-		LeaseGroup required = new DefaultLeaseGroup(work.context().allLeases());
-		required.leases().forEach((lease) -> lease.onLost((reason) -> onLost(lease)));
-		this.cancelled.thenRun(() -> onCancelled(required));
+		Admission enclosingLocks = new DefaultLeaseGroup(enclosing.allLeases());
+		admission.onStop(this::onLost);
+		enclosingLocks.onStop(this::onLost);
+		this.cancelled.thenRun(() -> onCancelled(work.context()));
 		subscribeTo(work);
 		// Registered last, so that nothing is released while the method is being invoked.
 		this.ended.thenCompose((failure) -> {
-			Throwable outcome = (failure != null) ? failure : findLoss(required);
-			enclosing.releaseAsync();
+			Throwable outcome = (failure != null) ? failure : admission.stopReason();
+			outcome = (outcome != null) ? outcome : enclosingLocks.stopReason();
+			enclosing.release();
 			return work.finish().apply(outcome);
 		}).whenComplete((failure, releaseFailure) -> terminate((failure != null) ? failure : releaseFailure));
-	}
-
-	private @Nullable JobAttempt callerJob() {
-		CallContext context = (this.caller != null) ? this.caller : this.blockingCaller;
-		return (context != null) ? context.job() : null;
 	}
 
 	private void subscribeTo(LockedWork<T> work) {
@@ -211,10 +206,10 @@ public final class LockedSubscription<T> {
 		}
 	}
 
-	private void onCancelled(LeaseGroup required) {
+	private void onCancelled(CallContext call) {
 		// An enclosing call that has lost its lock must not bypass onLost().
-		boolean runsOn = this.ownTransaction != null && !required.isValid();
-		if (this.transaction != null || (this.stream && !runsOn)) {
+		boolean runsOn = this.ownTransaction != null && !new DefaultLeaseGroup(call.allLeases()).isValid();
+		if (this.transaction != null || call.isPermitStopped() || (this.stream && !runsOn)) {
 			cancelWork();
 		}
 		else {
@@ -226,17 +221,6 @@ public final class LockedSubscription<T> {
 	private void cancelWork() {
 		this.upstream.cancel();
 		this.ended.complete(null);
-	}
-
-	/** The work can complete before the loss listeners have been notified. */
-	private static @Nullable Throwable findLoss(LeaseGroup leases) {
-		try {
-			leases.assertHeld();
-			return null;
-		}
-		catch (LockException | IllegalMonitorStateException ex) {
-			return ex;
-		}
 	}
 
 	private void terminate(@Nullable Throwable failure) {

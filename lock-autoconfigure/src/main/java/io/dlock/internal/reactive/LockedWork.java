@@ -3,7 +3,7 @@ package io.dlock.internal.reactive;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
-import io.dlock.LeaseGroup;
+import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.CallContext;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -25,7 +25,7 @@ record LockedWork<T>(CallContext context, Publisher<T> publisher,
 	@FunctionalInterface
 	interface Factory<T> {
 
-		LockedWork<T> create(CallContext enclosing, LeaseGroup leases, ContextView subscriberContext);
+		LockedWork<T> create(CallContext enclosing, Admission admission, ContextView subscriberContext);
 
 	}
 

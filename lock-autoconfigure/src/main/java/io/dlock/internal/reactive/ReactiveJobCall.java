@@ -5,10 +5,11 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 import io.dlock.DistributedLock;
-import io.dlock.LeaseGroup;
 import io.dlock.LockTimeoutException;
+import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.DefaultLeaseGroup;
+import io.dlock.internal.core.LockRequest;
 import io.dlock.internal.job.Claim;
 import io.dlock.internal.job.ClaimedExecution;
 import io.dlock.internal.job.JobDefinition;
@@ -88,18 +89,18 @@ record ReactiveJobCall(JobInterceptor interceptor, JobDefinition job, MethodInvo
 	private Flux<Object> runIfFree(String key) {
 		List<DistributedLock> locks = List.of(this.interceptor.obtainLock(this.job, key));
 		AtomicBoolean acquired = new AtomicBoolean();
-		return LockedSubscription
-			.acquiring(locks, this.job.waitTimeout(), this.call.isStream(), (enclosing, leases, context) -> {
-				acquired.set(true);
-				return toWork(enclosing, leases, null, context);
-			})
+		return LockedSubscription.acquiring(new LockRequest(locks, this.job.waitTimeout()), this.call.isStream(),
+				(enclosing, leases, context) -> {
+					acquired.set(true);
+					return toWork(enclosing, leases, null, context);
+				})
 			.onErrorResume((failure) -> failure instanceof LockTimeoutException && !acquired.get(), (timeout) -> {
 				this.interceptor.logSkipped(this.job, key, "is held");
 				return Flux.empty();
 			});
 	}
 
-	private LockedWork<Object> toWork(CallContext enclosing, LeaseGroup leases, @Nullable ClaimedExecution execution,
+	private LockedWork<Object> toWork(CallContext enclosing, Admission leases, @Nullable ClaimedExecution execution,
 			ContextView context) {
 		return this.call.toWork(this.interceptor.createInvocation(this.job, enclosing, leases, execution), context);
 	}

@@ -8,7 +8,6 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
-import io.dlock.DistributedLock;
 import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.StaleLockException;
@@ -68,9 +67,9 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 		}
 	}
 
-	/** Returns the leases that the transaction holds on any of the given locks. */
-	synchronized List<Lease> leasesOf(List<DistributedLock> locks) {
-		return locks.stream().map((lock) -> this.leasesByKey.get(lock.key())).filter(Objects::nonNull).toList();
+	/** Returns the leases that the transaction holds on any of the given keys. */
+	synchronized List<Lease> leasesOf(List<String> keys) {
+		return keys.stream().map(this.leasesByKey::get).filter(Objects::nonNull).toList();
 	}
 
 	/** Returns the lease that the commit will verify for a key, if any. */
@@ -78,12 +77,9 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 		return this.completed ? null : this.leasesByKey.get(key);
 	}
 
-	/**
-	 * Keeps the leases until the transaction completes, unless it already has. Permits
-	 * protect no data, so a transaction never keeps them.
-	 */
+	/** Keeps the leases until the transaction completes, unless it already has. */
 	synchronized void hold(List<Lease> leases) {
-		for (Lease lease : RetainedLeases.withoutPermits(leases)) {
+		for (Lease lease : leases) {
 			if (!this.completed && !this.leasesByKey.containsKey(lease.key())) {
 				RetainedLeases.retain(List.of(lease)).leases().forEach((own) -> this.leasesByKey.put(own.key(), own));
 			}

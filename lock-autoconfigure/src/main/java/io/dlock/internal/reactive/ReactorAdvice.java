@@ -1,12 +1,10 @@
 package io.dlock.internal.reactive;
 
-import java.util.List;
 import java.util.function.Predicate;
 
-import io.dlock.DistributedLock;
+import io.dlock.internal.aop.AdmissionAttribute;
+import io.dlock.internal.aop.AdmissionInterceptor;
 import io.dlock.internal.aop.ReactiveAdvice;
-import io.dlock.internal.aop.WithLockAttribute;
-import io.dlock.internal.aop.WithLockInterceptor;
 import io.dlock.internal.job.JobDefinition;
 import io.dlock.internal.job.JobInterceptor;
 import io.dlock.internal.job.ReactiveJobAdvice;
@@ -22,14 +20,12 @@ import reactor.core.publisher.Flux;
 public final class ReactorAdvice implements ReactiveAdvice, ReactiveJobAdvice {
 
 	@Override
-	public Object lock(WithLockInterceptor interceptor, WithLockAttribute attribute, MethodInvocation invocation) {
+	public Object lock(AdmissionInterceptor interceptor, AdmissionAttribute attribute, MethodInvocation invocation) {
 		ReactiveCall call = new ReactiveCall(invocation);
-		return call.toReturnValue(Flux.defer(() -> {
-			List<String> keys = attribute.resolveKeys(invocation.getArguments());
-			List<DistributedLock> locks = interceptor.obtainLocks(attribute, keys);
-			return LockedSubscription.acquiring(locks, attribute.waitTimeout(), call.isStream(), (enclosing, leases,
-					context) -> call.toWork(interceptor.createInvocation(attribute, enclosing, leases), context));
-		}));
+		LockedWork.Factory<Object> factory = (enclosing, admission, context) -> call
+			.toWork(interceptor.createInvocation(attribute, enclosing, admission), context);
+		return call.toReturnValue(Flux.defer(() -> LockedSubscription
+			.acquiring(interceptor.createRequest(attribute, invocation), call.isStream(), factory)));
 	}
 
 	@Override

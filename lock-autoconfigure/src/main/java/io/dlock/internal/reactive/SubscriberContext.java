@@ -1,7 +1,6 @@
 package io.dlock.internal.reactive;
 
 import io.dlock.Lease;
-import io.dlock.LeaseGroup;
 import io.dlock.LockedCallable;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.DefaultLeaseGroup;
@@ -41,7 +40,7 @@ public final class SubscriberContext {
 	 */
 	static @Nullable CallContext call(ContextView context) {
 		CallContext call = context.getOrDefault(CallContext.class, null);
-		return (call != null && !RetainedLeases.isClosed(call.leases())) ? call : null;
+		return (call != null && !call.hasEnded()) ? call : null;
 	}
 
 	/** Returns the subscriber's transaction, if any. Must be called on subscription. */
@@ -67,19 +66,17 @@ public final class SubscriberContext {
 	}
 
 	/**
-	 * Runs a callback as if the current thread were inside the call. The thread does not
-	 * enter the call's permits, because any number of branches could then share one.
+	 * Runs a callback as if the current thread were inside the call.
 	 * @throws io.dlock.LockLostException if a lock has been lost
 	 */
 	@SuppressWarnings("FutureReturnValueIgnored")
 	static <T, E extends Exception> T runOnBehalfOf(CallContext call, LockedCallable<T, E> callback) throws E {
 		// These handles keep a concurrent cancellation from leaving the thread with the
 		// last one, whose release would block it.
-		LeaseGroup retained = RetainedLeases.retain(call.allLeases());
+		DefaultLeaseGroup retained = RetainedLeases.retain(call.allLeases());
 		try {
 			call.allLeases().forEach(Lease::assertHeld);
-			LeaseGroup locks = new DefaultLeaseGroup(RetainedLeases.withoutPermits(retained.leases()));
-			return call.run(() -> DefaultLeaseGroup.enter(locks, callback));
+			return call.run(() -> retained.enter(callback));
 		}
 		finally {
 			retained.releaseAsync();

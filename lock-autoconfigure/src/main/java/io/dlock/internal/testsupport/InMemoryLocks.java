@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.function.Consumer;
 
 import io.dlock.Lease;
-import io.dlock.LeaseGroup;
 import io.dlock.LockRegistry;
 import io.dlock.LockedRunnable;
 import io.dlock.event.LockEvent;
@@ -96,11 +95,11 @@ public final class InMemoryLocks implements AutoCloseable {
 			.tryAcquire()
 			.orElseThrow(() -> new IllegalStateException("The job did not run because lock 'job' is held"));
 		try (Lease lease = acquired) {
-			LeaseGroup leases = new DefaultLeaseGroup(List.of(lease));
-			new CallContext(CallContext.current(), leases, new JobAttempt(scheduledTime, attempt)).run(() -> {
-				lease.run(job);
-				return true;
-			});
+			DefaultLeaseGroup.EMPTY.createContext(CallContext.current(), new JobAttempt(scheduledTime, attempt))
+				.run(() -> {
+					lease.run(job);
+					return true;
+				});
 		}
 	}
 

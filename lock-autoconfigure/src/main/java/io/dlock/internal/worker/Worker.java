@@ -13,7 +13,7 @@ import io.dlock.LockRegistry;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.internal.aop.LockedInvocation;
-import io.dlock.internal.core.CallContext;
+import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.LeaseControl;
 import io.dlock.internal.job.JobExecution;
@@ -154,8 +154,8 @@ final class Worker {
 	 */
 	private Duration runUnderLock(Lease lease, Duration previousBackoff) {
 		Instant startTime = Instant.now();
-		CallContext context = new CallContext(null, new DefaultLeaseGroup(List.of(lease)), null);
-		LockedInvocation invocation = new LockedInvocation(this.definition, context, "unobserved",
+		Admission admission = new DefaultLeaseGroup(List.of(lease));
+		LockedInvocation invocation = new LockedInvocation(this.definition, admission, null, null, "unobserved",
 				() -> ObservationRegistry.NOOP);
 		this.invocation = invocation;
 		logger.info("{} started on this instance with token {}", this.definition, lease.fencingToken());
@@ -164,7 +164,10 @@ final class Worker {
 				while (shouldContinue(invocation)) {
 					// A separate hold, so that a lost one does not carry over to the next
 					// turn.
-					DefaultLeaseGroup.enter(context.leases(), this.definition::invoke);
+					admission.enter(() -> {
+						this.definition.invoke();
+						return true;
+					});
 					Thread.sleep(INVOCATION_DELAY.toMillis());
 				}
 				return Duration.ZERO;

@@ -12,7 +12,6 @@ import io.dlock.annotation.SingletonWorker;
 import io.dlock.internal.aop.KeyTemplate;
 import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.InternalRegistry;
-import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.support.AopUtils;
 import org.springframework.util.ReflectionUtils;
@@ -48,11 +47,11 @@ record WorkerDefinition(Supplier<Object> bean, Method method, Supplier<String> d
 	}
 
 	/** Invokes the method without arguments through the bean's proxy. */
-	@Nullable Object invoke() {
+	void invoke() {
 		Object target = this.bean.get();
 		Method invocable = AopUtils.selectInvocableMethod(this.method, target.getClass());
 		ReflectionUtils.makeAccessible(invocable);
-		return ReflectionUtils.invokeMethod(invocable, target);
+		ReflectionUtils.invokeMethod(invocable, target);
 	}
 
 	@Override

@@ -232,7 +232,7 @@ function renderCell(row, header, content) {
 // Locks
 
 const leaseId = ({ key, fencingToken }) => `${fencingToken} ${key}`;
-const isShared = ({ kind }) => kind === 'SEMAPHORE' || kind === 'SHARED_LOCK';
+const isShared = ({ kind }) => kind === 'SEMAPHORE' || kind === 'READ_LOCK';
 const holderIds = ({ instanceId, sharedHolders }) => (sharedHolders ? Object.keys(sharedHolders) : [instanceId]);
 
 /** Merges the last scan of the store with the more recent list of locks that this instance holds. */

@@ -17,9 +17,10 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-import io.dlock.DistributedLock;
+import io.dlock.DistributedSemaphore;
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
+import io.dlock.Permit;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
@@ -155,14 +156,14 @@ class DashboardBrowserTests {
 	@Test
 	void semaphoreHasOneRowWithHoldersOfEachInstance() throws Exception {
 		open();
-		DistributedLock semaphore = this.application.getBean(LockRegistry.class).obtainSemaphore("model", 3);
+		DistributedSemaphore semaphore = this.application.getBean(LockRegistry.class).obtainSemaphore("model", 3);
 		try (ConfigurableApplicationContext other = new SpringApplicationBuilder(DlockAutoConfiguration.class)
 			.web(WebApplicationType.NONE)
 			.run("--dlock.host=localhost", "--dlock.port=" + this.redis.port(), "--dlock.instance-id=web-2");
-				Lease remote = other.getBean(LockRegistry.class).obtainSemaphore("model", 3).acquire();
-				Lease first = semaphore.acquire();
-				Lease second = semaphore.acquire()) {
-			List<CompletableFuture<Lease>> waiters = List.of(semaphore.acquireAsync(), semaphore.acquireAsync());
+				Permit remote = other.getBean(LockRegistry.class).obtainSemaphore("model", 3).acquire();
+				Permit first = semaphore.acquire();
+				Permit second = semaphore.acquire()) {
+			List<CompletableFuture<Permit>> waiters = List.of(semaphore.acquireAsync(), semaphore.acquireAsync());
 			browser.navigate().refresh();
 			await(() -> String.join("", text("#locks tbody tr")).contains("2 on 1 instance"));
 			assertThat(text("#locks tbody tr")).singleElement()
@@ -174,7 +175,7 @@ class DashboardBrowserTests {
 			assertThat(text("#confirmation-text").get(0)).contains("all holders");
 			waiters.forEach((waiter) -> waiter.cancel(true));
 			confirm();
-			await(() -> Stream.of(remote, first, second).noneMatch(Lease::isValid));
+			await(() -> Stream.of(remote, first, second).noneMatch(Permit::isValid));
 		}
 		awaitRows();
 		assertHasNoErrors();

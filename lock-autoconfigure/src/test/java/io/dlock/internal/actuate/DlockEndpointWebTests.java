@@ -16,9 +16,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-import io.dlock.DistributedLock;
+import io.dlock.DistributedSemaphore;
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
+import io.dlock.Permit;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -108,9 +109,9 @@ class DlockEndpointWebTests {
 
 		@Test
 		void semaphoreIsListedOnceWithItsHoldersAndWaiters() throws Exception {
-			DistributedLock semaphore = this.locks.obtainSemaphore("model", 2);
-			List<CompletableFuture<Lease>> waiters = new ArrayList<>();
-			try (Lease first = semaphore.acquire(); Lease second = semaphore.acquire()) {
+			DistributedSemaphore semaphore = this.locks.obtainSemaphore("model", 2);
+			List<CompletableFuture<? extends AutoCloseable>> waiters = new ArrayList<>();
+			try (Permit first = semaphore.acquire(); Permit second = semaphore.acquire()) {
 				waiters.addAll(List.of(semaphore.acquireAsync(), this.locks.obtain("model").acquireAsync(),
 						semaphore.acquireAsync()));
 				await().untilAsserted(
@@ -127,7 +128,9 @@ class DlockEndpointWebTests {
 				assertThat(send("DELETE", "/locks/model").statusCode()).isEqualTo(200);
 				await().until(() -> !first.isValid() && !second.isValid());
 			}
-			waiters.forEach((waiter) -> waiter.join().close());
+			for (CompletableFuture<? extends AutoCloseable> waiter : waiters) {
+				waiter.join().close();
+			}
 		}
 
 		@Test

@@ -17,6 +17,7 @@ import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockListeningEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
+import io.dlock.internal.core.PermitLeases;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -64,17 +65,17 @@ class LockMetricsTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(strings = { "semaphore", "shared_lock" })
+	@ValueSource(strings = { "semaphore", "read_lock" })
 	void eachSharedLeaseIsRecordedUnderItsKind(String kind) throws Exception {
-		LockOptions defaults = LockOptions.defaults();
-		LockOptions options = kind.equals("semaphore") ? defaults.withPermits(2) : defaults.withShared();
 		MeterRegistry meters = new SimpleMeterRegistry();
 		AtomicReference<LockRegistry> registry = new AtomicReference<>();
 		LockMetrics metrics = new LockMetrics(registry::get);
 		metrics.bindTo(meters);
 		try (InMemoryLocks locks = new InMemoryLocks(metrics::onApplicationEvent)) {
 			registry.set(locks.registry());
-			DistributedLock lock = locks.registry().obtain("a", options);
+			DistributedLock lock = kind.equals("semaphore")
+					? PermitLeases.asLock(locks.registry(), "a", 2, LockOptions.defaults())
+					: locks.registry().obtainReadWriteLock("a").readLock();
 			Lease released = lock.acquire();
 			Lease lost = lock.acquire();
 			assertThat(meters.get("dlock.lock.active").gauge().value()).isEqualTo(2);

@@ -6,6 +6,7 @@ import java.lang.annotation.RetentionPolicy;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
+import io.dlock.annotation.WithPermit;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import jakarta.annotation.PostConstruct;
 import jakarta.annotation.PreDestroy;
@@ -180,10 +181,17 @@ class IgnoredAnnotationValidatorTests {
 
 	}
 
-	static class OverridesWithPermits implements Orders {
+	interface Limited {
+
+		@WithPermit(key = "orders", permits = "1")
+		void run();
+
+	}
+
+	static class OverridesWithPermits implements Limited {
 
 		@Override
-		@WithLock(key = "orders", permits = "2")
+		@WithPermit(key = "orders", permits = "2")
 		public void run() {
 		}
 

@@ -16,16 +16,14 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 class SharedGrantTests {
 
-	private static final LockOptions PERMIT = LockOptions.defaults().withPermits(3);
-
 	private static final Duration INTERVAL = RegistryFixture.TTL.dividedBy(3);
 
 	private final RegistryFixture fixture = new RegistryFixture();
 
 	@Test
 	void eachWaiterHasSeparateRequestAndNotification() {
-		CompletableFuture<Lease> first = this.fixture.acquire("a", PERMIT);
-		CompletableFuture<Lease> second = this.fixture.acquire("a", PERMIT);
+		CompletableFuture<Lease> first = acquirePermit();
+		CompletableFuture<Lease> second = acquirePermit();
 		this.fixture.nextAcquire().granted(100);
 		StubLockStore.Acquire queued = this.fixture.nextAcquire();
 		assertThat(queued.request().limit()).isEqualTo(3);
@@ -43,7 +41,7 @@ class SharedGrantTests {
 
 	@Test
 	void grantThatExpiredBeforeArrivalIsRequestedAgainWithoutRelease() {
-		CompletableFuture<Lease> permit = this.fixture.acquire("a", PERMIT);
+		CompletableFuture<Lease> permit = acquirePermit();
 		StubLockStore.Acquire late = this.fixture.nextAcquire();
 		this.fixture.time.suspend(RegistryFixture.TTL);
 		late.granted(100);
@@ -81,7 +79,7 @@ class SharedGrantTests {
 	void lossOfOnePermitDoesNotAffectAnother() {
 		CompletableFuture<Lease> lost = holdUntilRenewalIsDue();
 		StubLockStore.Renew renewal = this.fixture.nextRenewal();
-		CompletableFuture<Lease> kept = this.fixture.acquire("a", PERMIT);
+		CompletableFuture<Lease> kept = acquirePermit();
 		this.fixture.nextAcquire().granted(100);
 		renewal.lost(LossReason.TAKEN_OVER, "held by shared");
 		assertThat(lost.join().isValid()).isFalse();
@@ -90,7 +88,7 @@ class SharedGrantTests {
 
 	@Test
 	void notificationForAbandonedMemberReleasesIt() {
-		CompletableFuture<Lease> permit = this.fixture.acquire("a", PERMIT);
+		CompletableFuture<Lease> permit = acquirePermit();
 		StubLockStore.Acquire request = this.fixture.nextAcquire();
 		request.granted(100);
 		GrantId abandoned = new GrantId("a", request.id().instanceId(), request.id().counter() + 1);
@@ -100,10 +98,14 @@ class SharedGrantTests {
 	}
 
 	private CompletableFuture<Lease> holdUntilRenewalIsDue() {
-		CompletableFuture<Lease> permit = this.fixture.acquire("a", PERMIT);
+		CompletableFuture<Lease> permit = acquirePermit();
 		this.fixture.nextAcquire().granted(100);
 		this.fixture.time.advance(INTERVAL);
 		return permit;
+	}
+
+	private CompletableFuture<Lease> acquirePermit() {
+		return PermitLeases.asLock(this.fixture.registry, "a", 3, LockOptions.defaults()).acquireAsync();
 	}
 
 }

@@ -5,6 +5,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 import io.dlock.DistributedLock;
+import io.dlock.LockOptions;
 
 /**
  * Requests permits and read locks of one key, for tests that treat both alike.
@@ -30,7 +31,7 @@ final class SharedLeases {
 
 	private static LeaseDefinition definition(DefaultLockRegistry registry, int limit) {
 		DistributedLock lock = (limit == READER) ? registry.obtainReadWriteLock(KEY).readLock()
-				: registry.obtainSemaphore(KEY, limit);
+				: PermitLeases.asLock(registry, KEY, limit, LockOptions.defaults());
 		return ((DefaultDistributedLock) lock).definition();
 	}
 

@@ -7,6 +7,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
+import io.dlock.DistributedLock;
 import io.dlock.LockOptions;
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.history.HistoryEntry;
@@ -178,7 +179,7 @@ final class SimulatedInstance {
 
 	private void attempt(long waitNanos, Duration ttl) {
 		ActiveLocks locks = this.registry.session(KEY).locks();
-		LeaseDefinition definition = ((DefaultDistributedLock) this.registry.obtain(KEY, randomOptions().withTtl(ttl)))
+		LeaseDefinition definition = ((DefaultDistributedLock) randomLock(LockOptions.defaults().withTtl(ttl)))
 			.definition();
 		Attempt attempt = new Attempt(this.simulation.now());
 		this.attempts.add(attempt);
@@ -201,12 +202,13 @@ final class SimulatedInstance {
 	}
 
 	/** Shared requests are for the read lock, or for one of one to three permits. */
-	private LockOptions randomOptions() {
+	private DistributedLock randomLock(LockOptions options) {
 		if (!this.simulation.chance(this.simulation.conditions().sharedPercent())) {
-			return LockOptions.defaults();
+			return this.registry.obtain(KEY, options);
 		}
 		int permits = this.simulation.random().nextInt(4);
-		return (permits > 0) ? LockOptions.defaults().withPermits(permits) : LockOptions.defaults().withShared();
+		return (permits > 0) ? PermitLeases.asLock(this.registry, KEY, permits, options)
+				: this.registry.obtainReadWriteLock(KEY, options).readLock();
 	}
 
 	private static long member(HeldLease lease) {

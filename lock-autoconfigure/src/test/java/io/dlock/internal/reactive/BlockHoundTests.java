@@ -17,6 +17,7 @@ import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
+import io.dlock.annotation.WithPermit;
 import io.dlock.context.CurrentLock;
 import io.dlock.reactive.ReactiveLocks;
 import io.dlock.testing.TestApplication;
@@ -89,7 +90,7 @@ class BlockHoundTests {
 				.then(ReactiveLocks.fromCallable(() -> CurrentLock.lease(key).key()));
 		}
 
-		@WithLock(key = "permit:#{#key}", permits = "2")
+		@WithPermit(key = "permit:#{#key}", permits = "2")
 		Flux<Long> stream(String key) {
 			return Flux.interval(Duration.ofMillis(1)).onBackpressureDrop().take(3);
 		}

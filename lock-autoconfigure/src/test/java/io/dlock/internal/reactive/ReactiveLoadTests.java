@@ -14,6 +14,7 @@ import java.util.stream.Stream;
 
 import io.dlock.LockRegistry;
 import io.dlock.annotation.WithLock;
+import io.dlock.annotation.WithPermit;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;
@@ -135,7 +136,7 @@ class ReactiveLoadTests {
 			return work;
 		}
 
-		@WithLock(key = "#{#key}", permits = "2")
+		@WithPermit(key = "#{#key}", permits = "2")
 		<T> Mono<T> limited(String key, Mono<T> work) {
 			return work;
 		}

@@ -15,6 +15,7 @@ import io.dlock.LockTimeoutException;
 import io.dlock.StaleLockException;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
+import io.dlock.annotation.WithPermit;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.context.CurrentJob;
 import io.dlock.context.CurrentLock;
@@ -264,7 +265,7 @@ class ReactiveLockTests {
 
 	@Test
 	void streamKeepsPermitUntilCancelled() {
-		Disposable stream = start(ReactiveLocks.withLock(this.registry.obtainSemaphore("a", 1), Duration.ZERO,
+		Disposable stream = start(ReactiveLocks.withPermit(this.registry.obtainSemaphore("a", 1), Duration.ZERO,
 				Flux.just("first").concatWith(this.work.mono())));
 		assertThat(this.registry.obtainSemaphore("a", 1).tryAcquire()).isEmpty();
 		stream.dispose();
@@ -589,7 +590,7 @@ class ReactiveLockTests {
 			return Mono.just("ran");
 		}
 
-		@WithLock(key = "model", permits = "3")
+		@WithPermit(key = "model", permits = "3")
 		<T> Mono<T> permit(Supplier<Mono<T>> body) {
 			return body.get();
 		}

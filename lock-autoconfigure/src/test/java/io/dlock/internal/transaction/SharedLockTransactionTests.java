@@ -6,10 +6,12 @@ import java.util.concurrent.CompletableFuture;
 
 import com.zaxxer.hikari.HikariDataSource;
 import io.dlock.DistributedLock;
+import io.dlock.DistributedSemaphore;
 import io.dlock.Lease;
-import io.dlock.LockLostException;
+import io.dlock.Permit;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.PermitLeases;
 import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.fence.JdbcFence;
 import io.dlock.internal.fence.TransactionFence;
@@ -76,7 +78,7 @@ class SharedLockTransactionTests {
 
 	@Test
 	void permitIsNeitherHeldUntilCommitNorFenced() {
-		DistributedLock semaphore = this.one.locks.obtainSemaphore("key", 1);
+		DistributedSemaphore semaphore = this.one.locks.obtainSemaphore("key", 1);
 		this.one.write(() -> {
 			semaphore.call(() -> "done");
 			semaphore.tryAcquire().orElseThrow().close();
@@ -89,11 +91,11 @@ class SharedLockTransactionTests {
 
 	@Test
 	void lossOfPermitDoesNotPreventCommit() {
-		DistributedLock semaphore = this.one.locks.obtainSemaphore("key", 1);
-		semaphore.lock();
-		this.one.write(() -> lose(semaphore.currentLease()));
-		this.one.write();
-		assertThatExceptionOfType(LockLostException.class).isThrownBy(semaphore::unlock);
+		DistributedSemaphore semaphore = this.one.locks.obtainSemaphore("key", 1);
+		try (Permit permit = semaphore.tryAcquire().orElseThrow()) {
+			this.one.write(() -> lose(PermitLeases.of(permit)));
+			this.one.write();
+		}
 		assertThat(entries()).isEqualTo(2);
 	}
 

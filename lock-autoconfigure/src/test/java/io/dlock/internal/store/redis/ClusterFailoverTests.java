@@ -7,6 +7,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
 import io.dlock.Lease;
+import io.dlock.Permit;
 import io.dlock.internal.store.LockStore;
 import io.dlock.testing.RedisCluster;
 import io.dlock.testing.RedisServer;
@@ -117,17 +118,17 @@ class ClusterFailoverTests {
 	void permitsFailOverWhenMasterIsKilled() throws Exception {
 		String key = keyOn(this.master);
 		RedisServer replica = this.cluster.replicaOf(this.master);
-		Lease first = this.here.locks().obtainSemaphore(key, 2).acquire();
-		Lease second = start("withAcks", 1).locks().obtainSemaphore(key, 2).acquire();
-		CompletableFuture<Lease> waiting = this.elsewhere.locks().obtainSemaphore(key, 2).acquireAsync();
+		Permit first = this.here.locks().obtainSemaphore(key, 2).acquire();
+		Permit second = start("withAcks", 1).locks().obtainSemaphore(key, 2).acquire();
+		CompletableFuture<Permit> waiting = this.elsewhere.locks().obtainSemaphore(key, 2).acquireAsync();
 		this.master.kill();
 		await().until(() -> this.cluster.masters().contains(replica));
 		await().ignoreExceptions().until(() -> this.elsewhere.locks().holder(key).isPresent());
-		first.assertHeld();
+		assertThat(first.isValid()).isTrue();
 		assertThat(waiting).isNotDone();
 		first.close();
-		assertThat(waiting).succeedsWithin(TTL).satisfies(Lease::close);
-		second.assertHeld();
+		assertThat(waiting).succeedsWithin(TTL).satisfies(Permit::close);
+		assertThat(second.isValid()).isTrue();
 		second.close();
 	}
 

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-import io.dlock.DistributedLock;
-import io.dlock.Lease;
+import io.dlock.DistributedSemaphore;
+import io.dlock.Permit;
 import io.dlock.event.LockEvent;
 import io.dlock.event.LockListeningEvent;
 import io.dlock.internal.core.DefaultLockRegistry;
@@ -79,20 +79,20 @@ class CommandCountTests extends RedisTestSupport {
 	@ParameterizedTest
 	@ValueSource(ints = { 1, 3, 200 })
 	void permitTakesTwoCommandsEvenIfContended(int permits) throws InterruptedException {
-		DistributedLock semaphore = this.locks.obtainSemaphore(KEY, permits);
-		List<Lease> held = new ArrayList<>();
+		DistributedSemaphore semaphore = this.locks.obtainSemaphore(KEY, permits);
+		List<Permit> held = new ArrayList<>();
 		while (held.size() < permits - 1) {
 			held.add(semaphore.acquire());
 		}
 		try (CommandRecorder recorder = this.server.record()) {
-			Lease free = semaphore.acquire();
-			CompletableFuture<Lease> contended = semaphore.acquireAsync();
+			Permit free = semaphore.acquire();
+			CompletableFuture<Permit> contended = semaphore.acquireAsync();
 			await().until(() -> this.events.stream().anyMatch(LockListeningEvent.class::isInstance));
 			free.close();
 			contended.join().close();
 			assertThat(requests(recorder)).hasSize(2 + 2);
 		}
-		held.forEach(Lease::close);
+		held.forEach(Permit::close);
 	}
 
 	/** Omits renewals, which lack the queue's key and depend only on the elapsed time. */

@@ -12,11 +12,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
 import io.dlock.LockHolder;
+import io.dlock.LockOptions;
 import io.dlock.event.LockEvent;
 import io.dlock.event.LockListeningEvent;
 import io.dlock.history.ForwardingStore;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.ManualTimer;
+import io.dlock.internal.core.PermitLeases;
 import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.GrantId;
@@ -341,7 +343,7 @@ class HandoverTests extends RedisTestSupport {
 		this.events.clear();
 		DistributedLock lock = switch (mode) {
 			case LOCK -> this.waiter.obtain(KEY);
-			case PERMIT -> this.waiter.obtainSemaphore(KEY, 2);
+			case PERMIT -> PermitLeases.asLock(this.waiter, KEY, 2, LockOptions.defaults());
 			case READ_LOCK -> this.waiter.obtainReadWriteLock(KEY).readLock();
 		};
 		CompletableFuture<Lease> waiting = lock.acquireAsync();

@@ -8,6 +8,7 @@ import java.util.stream.Stream;
 
 import io.dlock.Lease;
 import io.dlock.LockStoreUnavailableException;
+import io.dlock.Permit;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TestApplication;
@@ -59,8 +60,8 @@ class ReplicaAcksTests {
 
 	@Test
 	void permitStartsAfterReplication() throws Exception {
-		try (Lease first = this.here.locks().obtainSemaphore("a", 2).acquire();
-				Lease second = this.elsewhere.locks().obtainSemaphore("a", 2).acquire()) {
+		try (Permit first = this.here.locks().obtainSemaphore("a", 2).acquire();
+				Permit second = this.elsewhere.locks().obtainSemaphore("a", 2).acquire()) {
 			assertThat(this.replica.cli("ZCARD", "dlock:{a}:members")).isEqualTo("2");
 		}
 	}
@@ -68,13 +69,13 @@ class ReplicaAcksTests {
 	@Test
 	@Tag("slow")
 	void permitWithoutReplicaFailsAndLeavesGroup() throws Exception {
-		try (Lease held = this.elsewhere.locks().obtainSemaphore("a", 2).acquire()) {
+		try (Permit held = this.elsewhere.locks().obtainSemaphore("a", 2).acquire()) {
 			this.replica.pause();
 			assertThatExceptionOfType(LockStoreUnavailableException.class)
 				.isThrownBy(() -> this.here.locks().obtainSemaphore("a", 2).tryAcquire(Duration.ofSeconds(1)))
 				.withMessageContaining("dlock.replicas.min-acks");
 			await().until(() -> this.master.cli("ZCARD", "dlock:{a}:members").equals("1"));
-			held.assertHeld();
+			assertThat(held.isValid()).isTrue();
 			this.replica.resume();
 		}
 	}
