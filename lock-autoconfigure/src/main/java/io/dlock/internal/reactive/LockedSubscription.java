@@ -66,6 +66,8 @@ public final class LockedSubscription<T> {
 	/** The transaction that the locked method has begun, if any. */
 	private volatile @Nullable ReactiveTransactionLeases ownTransaction;
 
+	private volatile boolean workCancelled;
+
 	private LockedSubscription(FluxSink<T> sink, boolean stream, LockedWork.Factory<T> factory) {
 		this.sink = sink;
 		this.stream = stream;
@@ -219,6 +221,7 @@ public final class LockedSubscription<T> {
 	}
 
 	private void cancelWork() {
+		this.workCancelled = true;
 		this.upstream.cancel();
 		this.ended.complete(null);
 	}
@@ -251,7 +254,9 @@ public final class LockedSubscription<T> {
 
 		@Override
 		protected void hookOnError(Throwable failure) {
-			LockedSubscription.this.ended.complete(failure);
+			// A cancellation can interrupt the work, whose failure must not hide the
+			// loss.
+			LockedSubscription.this.ended.complete(LockedSubscription.this.workCancelled ? null : failure);
 		}
 
 		@Override
