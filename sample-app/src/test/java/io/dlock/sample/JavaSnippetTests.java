@@ -22,11 +22,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * Tests that the Java snippets of the documentation compile. The marker of a snippet
- * specifies whether it is a whole file, members of a class, or statements.
+ * specifies whether it is a whole file, members of a class, statements, or an excerpt
+ * from a tested class in {@code io.dlock.recipes}.
  */
 class JavaSnippetTests {
 
 	private static final Pattern TYPE = Pattern.compile("(?m)^(?:public )?(?:class|interface|record) (\\w+)");
+
+	private static final String EXCERPT = "java: excerpt ";
 
 	/** Declarations that the snippets use but do not contain. */
 	private static final String SHOP = """
@@ -152,9 +155,23 @@ class JavaSnippetTests {
 
 	@Test
 	void everySnippetCompiles() throws IOException {
-		List<Snippet> snippets = Documentation.snippets("java");
+		List<Snippet> snippets = Documentation.snippets("java")
+			.stream()
+			.filter((snippet) -> !snippet.marker().startsWith(EXCERPT))
+			.toList();
 		assertThat(snippets).hasSizeGreaterThan(20);
 		assertThat(errors(snippets)).isEmpty();
+	}
+
+	@Test
+	void everyExcerptMatchesItsSource() {
+		assertThat(Documentation.snippets("java")).filteredOn((snippet) -> snippet.marker().startsWith(EXCERPT))
+			.isNotEmpty()
+			.allSatisfy((snippet) -> {
+				String file = snippet.marker().substring(EXCERPT.length()) + ".java";
+				assertThat(Documentation.read(Path.of("src/test/java/io/dlock/recipes", file)))
+					.containsIgnoringWhitespaces(snippet.text());
+			});
 	}
 
 	@Test

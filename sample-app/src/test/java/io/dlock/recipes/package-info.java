@@ -1,0 +1,8 @@
+/**
+ * The recipes of {@code docs/semaphores.md}, and tests for their behaviour. The package
+ * is outside the component scan of the sample application.
+ */
+@NullMarked
+package io.dlock.recipes;
+
+import org.jspecify.annotations.NullMarked;
