@@ -17,8 +17,7 @@
  * {@code dlock.ttl} and is 10 seconds by default.</dd>
  * <dt>Fencing token</dt>
  * <dd>A number that increases with each lease of a lock, so that a resource can reject
- * stale writes from a former holder. Concurrent permits and read locks share one
- * token.</dd>
+ * stale writes from a former holder. Concurrent read locks share one token.</dd>
  * </dl>
  * <p>
  * Apart from callbacks and listeners, the interfaces in this package are not intended to

@@ -44,7 +44,8 @@
  * A permit or a read lock takes the same steps, but each of its waiters has a separate
  * state machine and request. The store lets such <em>shared</em> grants hold a key
  * together. A {@link SharedWaiterQueue} admits only the oldest waiters of a key to step
- * 2, and keeps the others until it is their turn.
+ * 2, and keeps the others until it is their turn. {@link DefaultSemaphore} hands its
+ * leases out as permits, and {@link OpenPermits} decides when their work has to stop.
  * <p>
  * {@link LockStateMachine} makes the decisions in steps 2 to 7, so read it first. The
  * store's side of each step is in {@link io.dlock.internal.store.StoredLock}, and for
