@@ -30,8 +30,9 @@ import java.lang.annotation.Target;
  * transaction. If the transaction advice of a method surrounds its cache advice, the
  * permit is acquired before both.
  * <p>
- * The annotation can be combined with {@link WithLock} or {@link SingletonJob}, if their
- * keys differ. The lock is acquired first, and a timeout of the permit fails the call.
+ * The annotation can be combined with {@link WithLock} or {@link SingletonJob}, unless
+ * both declare the same key. The lock is acquired first, and a timeout of the permit
+ * fails the call.
  * <p>
  * This annotation can be used as a meta-annotation and on interface methods. An
  * overriding method may redeclare it, provided that it does not change

@@ -25,7 +25,8 @@ final class WithPermitAnnotationParser implements LockAnnotationParser {
 		LockedMethodValidator.validateReturnType(WithPermit.class, method, bean.type());
 		String template = annotation.key();
 		if (template.isEmpty()) {
-			template = resolver.defaultId(method, bean);
+			// The suffix keeps the key apart from that of a lock on the same method.
+			template = resolver.defaultId(method, bean) + ":permits";
 			resolver.warnIfApplicationNameIsMissing(template);
 		}
 		return new WithPermitAttribute(method, bean.localId(method),

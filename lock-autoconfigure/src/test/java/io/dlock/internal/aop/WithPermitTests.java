@@ -169,6 +169,11 @@ class WithPermitTests {
 	}
 
 	@Test
+	void defaultKeyDiffersFromThatOfLock() {
+		assertThat(this.model.withDefaultKeys(() -> this.locks.leases().size())).isEqualTo(2);
+	}
+
+	@Test
 	void lossOfLockStillStopsMethodThatAlsoHasPermit() {
 		CompletableFuture<String> result = this.model.lockedMono(Mono.never()).toFuture();
 		await().until(() -> this.context.log().contains("acquired model"));
@@ -278,6 +283,12 @@ class WithPermitTests {
 		@WithLock("order")
 		Mono<String> lockedMono(Mono<String> work) {
 			return work;
+		}
+
+		@WithLock
+		@WithPermit(permits = "2")
+		int withDefaultKeys(Supplier<Integer> work) {
+			return work.get();
 		}
 
 		@ModelCall
