@@ -141,7 +141,7 @@ final class GracefulShutdown {
 		return Stream.concat(this.locks.leases().stream(), this.locks.permits().leases().stream())
 			.distinct()
 			.filter((lease) -> lease.definition().kind() != LockKind.LEADERSHIP && !this.locks.isStartupLease(lease))
-			.filter((lease) -> lease.isUsedOutside(this.shutdownThreadId) || lease.isBeingReleased())
+			.filter((lease) -> lease.isUsedOutside(this.shutdownThreadId))
 			.toList();
 	}
 

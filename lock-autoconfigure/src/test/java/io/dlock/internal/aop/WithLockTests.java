@@ -60,11 +60,14 @@ class WithLockTests extends MethodLockContract {
 		});
 		awaitWaiters("work", 1);
 
-		this.context.gracePeriod = TIMEOUT;
+		// Without other work, the shutdown could end in the gap between the two leases.
+		Lease otherWork = this.context.locks.registry().obtain("other").acquireAsync().join();
+		this.context.gracePeriod = Duration.ofHours(1);
 		CompletableFuture<Void> stopped = CompletableFuture.runAsync(this.context::stop);
 		finishFirst.countDown();
 		assertThat(first).succeedsWithin(TIMEOUT);
 		awaitWaiters("work", 0);
+		otherWork.close();
 		assertThat(stopped).isNotDone();
 		finishSecond.countDown();
 		assertThat(second).succeedsWithin(TIMEOUT).isEqualTo("second");
