@@ -112,15 +112,15 @@ class DistributedLockTests extends TwoInstancesTestSupport {
 	@Test
 	void nullArgumentIsRejectedBeforeLockIsAcquired() {
 		assertRejectsNull("unit", () -> this.lock.tryLock(1, null));
-		assertRejectsNull("wait", () -> this.lock.tryAcquire(null));
-		assertRejectsNull("wait", () -> this.lock.tryAcquireAsync(null));
+		assertRejectsNull("timeout", () -> this.lock.tryAcquire(null));
+		assertRejectsNull("timeout", () -> this.lock.tryAcquireAsync(null));
 		assertRejectsNull("work", () -> this.lock.call(null));
 		assertRejectsNull("work", () -> this.lock.tryCall(null));
 		assertRejectsNull("work", () -> this.lock.tryCall(Duration.ZERO, null));
-		assertRejectsNull("wait", () -> this.lock.tryCall(null, () -> "done"));
+		assertRejectsNull("timeout", () -> this.lock.tryCall(null, () -> "done"));
 		assertRejectsNull("work", () -> this.lock.run(null));
 		assertRejectsNull("work", () -> this.lock.tryRun(null));
-		assertRejectsNull("wait", () -> this.lock.tryRun(null, () -> {
+		assertRejectsNull("timeout", () -> this.lock.tryRun(null, () -> {
 		}));
 		assertRejectsNull("key", () -> this.registry.obtain(null));
 		assertRejectsNull("key", () -> this.registry.joinElection(null));
@@ -129,7 +129,7 @@ class DistributedLockTests extends TwoInstancesTestSupport {
 		assertThat(isFreeElsewhere()).isTrue();
 		this.lock.lock();
 		assertRejectsNull("unit", () -> this.lock.tryLock(1, null));
-		assertRejectsNull("wait", () -> this.lock.tryCall(null, () -> "done"));
+		assertRejectsNull("timeout", () -> this.lock.tryCall(null, () -> "done"));
 		this.lock.unlock();
 		assertThat(isFreeElsewhere()).isTrue();
 	}
