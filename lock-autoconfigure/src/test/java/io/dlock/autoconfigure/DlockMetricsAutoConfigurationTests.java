@@ -4,14 +4,18 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
+import io.dlock.DistributedSemaphore;
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
+import io.dlock.Permit;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
+import io.dlock.annotation.WithPermit;
 import io.dlock.internal.actuate.LockMetrics;
 import io.dlock.internal.job.JobPoller;
 import io.dlock.internal.testsupport.InMemoryLocks;
@@ -25,6 +29,9 @@ import io.micrometer.observation.tck.TestObservationRegistry;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import org.junit.jupiter.api.Test;
+import reactor.core.Disposable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
 
 import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
@@ -117,6 +124,49 @@ class DlockMetricsAutoConfigurationTests {
 		});
 	}
 
+	@Test
+	void permitGaugesAreTaggedWithMethodAndCoverAllItsKeys() {
+		this.metricsContextRunner.withBean("model", Model.class).run((context) -> {
+			MeterRegistry meters = context.getBean(MeterRegistry.class);
+			Disposable calls = Flux.range(0, 100).flatMap((i) -> context.getBean(Model.class).ask(i % 2)).subscribe();
+			await().untilAsserted(
+					() -> assertThat(permitGauges(meters)).containsExactlyInAnyOrder("active model.ask(int) 4",
+							"waiters model.ask(int) 96", "active programmatic 0", "waiters programmatic 0"));
+			calls.dispose();
+		});
+	}
+
+	@Test
+	void programmaticSemaphoresShareOneSeries() {
+		this.metricsContextRunner.run((context) -> {
+			MeterRegistry meters = context.getBean(MeterRegistry.class);
+			LockRegistry locks = context.getBean(LockRegistry.class);
+			DistributedSemaphore uploads = locks.obtainSemaphore("uploads", 1);
+			CompletableFuture<Permit> waiter;
+			CompletableFuture<Lease> writer;
+			try (Permit first = uploads.acquire();
+					Permit second = locks.obtainSemaphore("exports", 1).acquire();
+					Lease reader = locks.obtainReadWriteLock("catalog").readLock().acquireAsync().join()) {
+				waiter = uploads.acquireAsync();
+				writer = locks.obtain("catalog").acquireAsync();
+				assertThat(permitGauges(meters)).containsExactlyInAnyOrder("active programmatic 2",
+						"waiters programmatic 1");
+			}
+			waiter.join().close();
+			writer.join().close();
+			assertThat(permitGauges(meters)).containsExactlyInAnyOrder("active programmatic 0",
+					"waiters programmatic 0");
+		});
+	}
+
+	private Stream<String> permitGauges(MeterRegistry meters) {
+		return Stream.of("active", "waiters")
+			.flatMap((meter) -> meters.find("dlock.permit." + meter)
+				.gauges()
+				.stream()
+				.map((gauge) -> meter + " " + gauge.getId().getTag("name") + " " + (int) gauge.value()));
+	}
+
 	/** Prometheus reserves the labels {@code job} and {@code instance}. */
 	@Test
 	void documentedAlertsMatchMeters() throws IOException {
@@ -130,7 +180,7 @@ class DlockMetricsAutoConfigurationTests {
 			.run((context) -> {
 				List<String> samples = prometheus.scrape().lines().filter((line) -> line.startsWith("dlock_")).toList();
 				assertThat(samples).noneMatch((sample) -> sample.matches(".*[{,](job|instance)=.*"));
-				assertThat(alerts).hasSize(6).allSatisfy((alert) -> {
+				assertThat(alerts).hasSize(7).allSatisfy((alert) -> {
 					String meter = alert.replaceFirst(".*(dlock_\\w+).*", "$1");
 					List<String> labels = Pattern.compile("\\w+(?=!?=\")|(?<=by \\()[^)]*")
 						.matcher(alert)
@@ -200,6 +250,15 @@ class DlockMetricsAutoConfigurationTests {
 
 		@SingletonWorker("imports")
 		public void work() {
+		}
+
+	}
+
+	static class Model {
+
+		@WithPermit(key = "model:#{#tenant}", permits = "2", waitTimeout = "1h", maxHold = "1h")
+		public Mono<Void> ask(int tenant) {
+			return Mono.never();
 		}
 
 	}

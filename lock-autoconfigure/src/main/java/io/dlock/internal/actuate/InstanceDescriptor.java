@@ -36,6 +36,10 @@ public record InstanceDescriptor(String instanceId, String version, Instant star
 				StoreDescriptor.of(instance), heldLocks, awaitedLocks, instance.leaderships(), !instance.complete());
 	}
 
+	private static @Nullable Integer permits(LockKind kind, int limit) {
+		return (kind == LockKind.SEMAPHORE) ? limit : null;
+	}
+
 	/**
 	 * Description of the lock store.
 	 *
@@ -60,17 +64,18 @@ public record InstanceDescriptor(String instanceId, String version, Instant star
 	 *
 	 * @param key the key of the lock
 	 * @param kind the purpose of the lock
+	 * @param limit the number of permits of a semaphore, otherwise {@code null}
 	 * @param acquiredBy the job, worker or thread that acquired the lock
 	 * @param fencingToken the fencing token of the lease
 	 * @param acquiredAt when the lock was acquired
 	 * @param expiresIn the time until the lease expires unless it is renewed
 	 */
-	public record HeldLockDescriptor(String key, LockKind kind, String acquiredBy, long fencingToken,
-			Instant acquiredAt, Duration expiresIn) {
+	public record HeldLockDescriptor(String key, LockKind kind, @Nullable Integer limit, String acquiredBy,
+			long fencingToken, Instant acquiredAt, Duration expiresIn) {
 
 		static HeldLockDescriptor of(HeldLock lock) {
-			return new HeldLockDescriptor(lock.key(), lock.kind(), lock.acquiredBy(), lock.fencingToken(),
-					lock.acquiredAt(), lock.remaining());
+			return new HeldLockDescriptor(lock.key(), lock.kind(), permits(lock.kind(), lock.limit()),
+					lock.acquiredBy(), lock.fencingToken(), lock.acquiredAt(), lock.remaining());
 		}
 
 	}
@@ -80,18 +85,20 @@ public record InstanceDescriptor(String instanceId, String version, Instant star
 	 *
 	 * @param key the key of the lock
 	 * @param kind the purpose for which the first waiter requested the lock
+	 * @param limit the number of permits of a semaphore, otherwise {@code null}
 	 * @param holder the instance that holds the lock, or {@code null} if that is this
 	 * instance or is not known yet
 	 * @param position the 1-based position of this instance in the queue, or {@code null}
 	 * if it is not queued
 	 * @param waiterCount the number of waiters in this instance
 	 */
-	public record AwaitedLockDescriptor(String key, LockKind kind, @Nullable String holder, @Nullable Integer position,
-			int waiterCount) {
+	public record AwaitedLockDescriptor(String key, LockKind kind, @Nullable Integer limit, @Nullable String holder,
+			@Nullable Integer position, int waiterCount) {
 
 		static AwaitedLockDescriptor of(AwaitedLock lock) {
 			Integer position = (lock.position() > 0) ? lock.position() : null;
-			return new AwaitedLockDescriptor(lock.key(), lock.kind(), lock.holder(), position, lock.waiters());
+			return new AwaitedLockDescriptor(lock.key(), lock.kind(), permits(lock.kind(), lock.limit()), lock.holder(),
+					position, lock.waiters());
 		}
 
 	}

@@ -2,8 +2,11 @@ package io.dlock.internal.actuate;
 
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 
 import io.dlock.FailureReason;
 import io.dlock.LockKind;
@@ -23,6 +26,7 @@ import io.micrometer.core.instrument.Tag;
 import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.Timer;
 import io.micrometer.core.instrument.binder.MeterBinder;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.context.ApplicationListener;
 import org.springframework.core.Ordered;
@@ -30,7 +34,8 @@ import org.springframework.core.Ordered;
 /**
  * {@link MeterBinder} that records lock events. Keys are unbounded and therefore not used
  * as tags. Every combination of tags is registered up front, so that an alert on the
- * increase of a counter fires for the first event.
+ * increase of a counter fires for the first event. Only the gauges of a method with
+ * permits are registered on its first call, because its bean may be created later.
  */
 public final class LockMetrics implements ApplicationListener<LockEvent>, Ordered, MeterBinder {
 
@@ -47,6 +52,9 @@ public final class LockMetrics implements ApplicationListener<LockEvent>, Ordere
 	private final Supplier<LockRegistry> lockRegistry;
 
 	private final List<MeterRegistry> meterRegistries = new CopyOnWriteArrayList<>();
+
+	/** The annotated methods that have gauges for their permits. */
+	private final Set<String> permitMethods = ConcurrentHashMap.newKeySet();
 
 	/**
 	 * Creates a binder.
@@ -69,6 +77,24 @@ public final class LockMetrics implements ApplicationListener<LockEvent>, Ordere
 			bindEventMeters(kind, registry);
 		}
 		this.meterRegistries.add(registry);
+		bindPermitGauges(null, registry);
+		this.permitMethods.forEach((method) -> bindPermitGauges(method, registry));
+	}
+
+	private void bindPermitGauges(@Nullable String method, MeterRegistry registry) {
+		String name = (method != null) ? method : "programmatic";
+		Gauge.builder("dlock.permit.active", () -> inspect((locks) -> locks.countPermits(method)))
+			.description("Number of permits that are in use on this instance")
+			.tag("name", name)
+			.register(registry);
+		Gauge.builder("dlock.permit.waiters", () -> inspect((locks) -> locks.countPermitWaiters(method)))
+			.description("Number of callers that wait for a permit on this instance")
+			.tag("name", name)
+			.register(registry);
+	}
+
+	private double inspect(ToLongFunction<InspectableRegistry> query) {
+		return (this.lockRegistry.get() instanceof InspectableRegistry locks) ? query.applyAsLong(locks) : Double.NaN;
 	}
 
 	private boolean isStoreAvailable() {
@@ -113,6 +139,13 @@ public final class LockMetrics implements ApplicationListener<LockEvent>, Ordere
 	public void onApplicationEvent(LockEvent event) {
 		for (MeterRegistry registry : this.meterRegistries) {
 			recordEvent(event, registry);
+		}
+		if (event.getKind() == LockKind.SEMAPHORE && event.getSource() instanceof InspectableRegistry locks) {
+			for (String method : locks.permitMethods()) {
+				if (this.permitMethods.add(method)) {
+					this.meterRegistries.forEach((registry) -> bindPermitGauges(method, registry));
+				}
+			}
 		}
 	}
 

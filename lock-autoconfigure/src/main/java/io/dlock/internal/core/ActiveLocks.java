@@ -152,15 +152,22 @@ final class ActiveLocks implements LockStateMachine.Owner {
 			.stream()
 			.map(LockStateMachine::describeWait)
 			.filter(Objects::nonNull);
-		Stream<InstanceStatus.AwaitedLock> queuedLocally = this.sharedQueues.values()
-			.stream()
-			.flatMap((queue) -> queue.waiters().stream())
-			.map(Waiter::definition)
-			.map((definition) -> new InstanceStatus.AwaitedLock(definition.key(), definition.kind(), 1, null, 0));
+		Stream<InstanceStatus.AwaitedLock> queuedLocally = locallyQueuedWaiters().map(Waiter::definition)
+			.map((definition) -> new InstanceStatus.AwaitedLock(definition.key(), definition.kind(), definition.limit(),
+					1, null, 0));
 		return Stream.concat(requested, queuedLocally)
 			.collect(Collectors.toMap(InstanceStatus.AwaitedLock::key, Function.identity(),
 					InstanceStatus.AwaitedLock::merge))
 			.values();
+	}
+
+	Stream<Waiter> waiters() {
+		return Stream.concat(this.stateMachines.values().stream().flatMap((each) -> each.waiters().stream()),
+				locallyQueuedWaiters());
+	}
+
+	private Stream<Waiter> locallyQueuedWaiters() {
+		return this.sharedQueues.values().stream().flatMap((queue) -> queue.waiters().stream());
 	}
 
 	// Shutdown

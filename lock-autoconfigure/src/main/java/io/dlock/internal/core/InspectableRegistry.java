@@ -1,5 +1,6 @@
 package io.dlock.internal.core;
 
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -7,6 +8,7 @@ import io.dlock.LockRegistry;
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.internal.store.LockStore.LockListing;
 import io.dlock.internal.store.LockStore.LockStatus;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The queries that dlock's own registry supports in addition to the public API, for
@@ -29,6 +31,24 @@ public interface InspectableRegistry extends LockRegistry {
 
 	/** Returns whether this instance has joined a leader election. */
 	boolean hasLeaderships();
+
+	/** Returns the names of the annotated methods that have requested a permit. */
+	Set<String> permitMethods();
+
+	/**
+	 * Counts the open permits of this instance, including lost ones whose work continues.
+	 * @param method the name of an annotated method, or {@code null} for all programmatic
+	 * semaphores
+	 * @return the number of permits
+	 */
+	long countPermits(@Nullable String method);
+
+	/**
+	 * Counts the callers that wait for a permit in this instance.
+	 * @param method the method, as for {@link #countPermits}
+	 * @return the number of waiters
+	 */
+	long countPermitWaiters(@Nullable String method);
 
 	/**
 	 * Describes the locks that this instance holds and waits for.

@@ -34,23 +34,26 @@ public record InstanceStatus(String id, String version, Instant startedAt, Strin
 	/**
 	 * A lock that an instance holds.
 	 *
+	 * @param limit the number of permits if the lease is one of them
 	 * @param acquiredBy the job that runs under the lock, or the thread that acquired it
 	 * @param remaining how long the lease stays valid without another renewal
 	 */
-	public record HeldLock(String key, LockKind kind, String acquiredBy, Instant acquiredAt, long fencingToken,
-			Duration remaining) implements LeaseDescription {
+	public record HeldLock(String key, LockKind kind, int limit, String acquiredBy, Instant acquiredAt,
+			long fencingToken, Duration remaining) implements LeaseDescription {
 	}
 
 	/**
 	 * A lock that an instance waits for.
 	 *
 	 * @param kind the purpose for which the first waiter needs the lock
+	 * @param limit the number of permits if the first waiter needs one of them
 	 * @param waiters the number of local waiters
 	 * @param holder the instance that holds the lock, or {@code null} if it is this
 	 * instance or not yet known
 	 * @param position the 1-based position in the store's queue, or 0 if not queued
 	 */
-	public record AwaitedLock(String key, LockKind kind, int waiters, @Nullable String holder, int position) {
+	public record AwaitedLock(String key, LockKind kind, int limit, int waiters, @Nullable String holder,
+			int position) {
 
 		/**
 		 * Combines two waits for one key, and describes the one that is further ahead.
@@ -58,7 +61,8 @@ public record InstanceStatus(String id, String version, Instant startedAt, Strin
 		AwaitedLock merge(AwaitedLock other) {
 			boolean isAhead = other.position == 0 || (this.position != 0 && this.position < other.position);
 			AwaitedLock first = isAhead ? this : other;
-			return new AwaitedLock(this.key, first.kind, this.waiters + other.waiters, first.holder, first.position);
+			return new AwaitedLock(this.key, first.kind, first.limit, this.waiters + other.waiters, first.holder,
+					first.position);
 		}
 
 	}

@@ -307,6 +307,13 @@ function formatExpiry(remaining) {
 	return remaining > 0 ? formatPreciseDuration(remaining) : 'refreshing';
 }
 
+/** Returns the limit of a semaphore. It is not stored, so it is known only while this instance holds or awaits a permit. */
+function permitLimit(key) {
+	const { heldLocks, awaitedLocks } = state.instance;
+	const limits = [...heldLocks, ...awaitedLocks].filter((lock) => lock.key === key && lock.limit).map(({ limit }) => limit);
+	return limits.length > 0 ? Math.max(...limits) : null;
+}
+
 function holderCell(lock) {
 	if (!lock.sharedHolders) {
 		return [instanceLabel(lock.instanceId), element('small', describeOwner(lock))];
@@ -318,21 +325,42 @@ function holderCell(lock) {
 		line.append(instanceLabel(instanceId));
 		return line;
 	});
-	return [element('span', `${lock.partial ? 'at least ' : ''}${count(total, 'shared holder')}`), ...lines];
+	const limit = permitLimit(lock.key);
+	const prefix = lock.partial ? 'at least ' : '';
+	const summary = limit ? `Semaphore: ${prefix}${total} of ${count(limit, 'permit')}` : prefix + count(total, 'shared holder');
+	return [element('span', summary), ...lines];
 }
 
-/** An instance is queued once for an exclusive lock, but once per waiter for permits and read locks. */
-function waitersCell(waiters) {
+/** The store knows only since when a key has had shared holders, which for a busy semaphore can be weeks. */
+function heldForCell({ key, acquiredAt, sharedHolders }) {
+	const oldestPermit = state.instance.heldLocks.find((lock) => lock.key === key && lock.limit);
+	const since = oldestPermit?.acquiredAt ?? acquiredAt;
+	if (!since) {
+		return [];
+	}
+	const age = element('span', formatAge(since));
+	age.title = new Date(since).toLocaleString();
+	return sharedHolders ? [age, element('small', oldestPermit ? 'oldest local permit' : 'continuously')] : [age];
+}
+
+/**
+ * An instance is queued once for an exclusive lock, and once for each of its oldest waiters for permits and read locks.
+ * The number of further waiters is known only for this instance.
+ */
+function waitersCell({ key, waiters, sharedHolders }) {
 	if (waiters.length === 0) {
 		return [];
 	}
 	const instances = new Set(waiters).size;
-	const prefix = instances < waiters.length ? `${waiters.length} on ` : '';
+	const remote = waiters.filter((id) => id !== state.instance.instanceId).length;
+	const local = state.instance.awaitedLocks.find((lock) => lock.key === key);
+	const total = remote < waiters.length && local ? remote + local.waiterCount : waiters.length;
+	const prefix = sharedHolders || instances < waiters.length ? `${remote > 0 ? 'at least ' : ''}${total} on ` : '';
 	return [element('span', prefix + count(instances, 'instance')), element('small', `next: ${instanceName(waiters[0])}`)];
 }
 
 function lockRow(lock) {
-	const { key, waiters, acquiredAt } = lock;
+	const { key, acquiredAt } = lock;
 	const revoked = state.revokedLeases.has(leaseId(lock));
 	const remaining = parseDuration(lock.expiresIn) - (Date.now() - lock.receivedAt);
 	const longest = Math.max(state.longestExpiry.get(key) ?? 1, remaining);
@@ -343,11 +371,6 @@ function lockRow(lock) {
 	if (revoked) {
 		holder.push(element('small', 'revoked', 'warning'));
 	}
-	const heldFor = element('span');
-	if (acquiredAt) {
-		heldFor.textContent = formatAge(acquiredAt);
-		heldFor.title = new Date(acquiredAt).toLocaleString();
-	}
 	const expiry = [element('span', formatExpiry(remaining)), expiryBar(remaining, fraction)];
 	const actions = [];
 	// A lock without an acquisition time has a value that dlock did not write and cannot revoke.
@@ -355,7 +378,7 @@ function lockRow(lock) {
 		actions.push(actionButton('Force release', key, () => confirmForceRelease(key)));
 	}
 	const className = revoked || fraction < 0.4 ? 'expiring' : '';
-	return { key, className, cells: [[keyLabel(key)], holder, [heldFor], expiry, waitersCell(waiters), actions] };
+	return { key, className, cells: [[keyLabel(key)], holder, heldForCell(lock), expiry, waitersCell(lock), actions] };
 }
 
 function renderLocks() {

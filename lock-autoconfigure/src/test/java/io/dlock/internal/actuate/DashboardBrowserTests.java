@@ -163,12 +163,12 @@ class DashboardBrowserTests {
 				Permit remote = other.getBean(LockRegistry.class).obtainSemaphore("model", 3).acquire();
 				Permit first = semaphore.acquire();
 				Permit second = semaphore.acquire()) {
-			List<CompletableFuture<Permit>> waiters = List.of(semaphore.acquireAsync(), semaphore.acquireAsync());
+			List<CompletableFuture<Permit>> waiters = Stream.generate(semaphore::acquireAsync).limit(20).toList();
 			browser.navigate().refresh();
-			await(() -> String.join("", text("#locks tbody tr")).contains("2 on 1 instance"));
+			await(() -> String.join("", text("#locks tbody tr")).contains("20 on 1 instance"));
 			assertThat(text("#locks tbody tr")).singleElement()
 				.asString()
-				.contains("3 shared holders", "2 on this instance", "1 on web-2");
+				.contains("Semaphore: 3 of 3 permits", "2 on this instance", "1 on web-2", "oldest local permit");
 			assertThat(browser.findElements(By.cssSelector("#awaited-locks tbody tr"))).hasSize(1);
 			screenshot("semaphore", 1280, 1100);
 			click("button[aria-label='Force release model']");
@@ -178,6 +178,22 @@ class DashboardBrowserTests {
 			await(() -> Stream.of(remote, first, second).noneMatch(Permit::isValid));
 		}
 		awaitRows();
+		assertHasNoErrors();
+	}
+
+	@Test
+	void readLockIsNotShownAsSemaphore() throws Exception {
+		open();
+		try (Lease reader = this.application.getBean(LockRegistry.class)
+			.obtainReadWriteLock("catalog")
+			.readLock()
+			.acquire()) {
+			awaitRows(reader.key());
+			assertThat(text("#locks tbody tr")).singleElement()
+				.asString()
+				.contains("1 shared holder", "continuously")
+				.doesNotContain("permit");
+		}
 		assertHasNoErrors();
 	}
 

@@ -122,9 +122,10 @@ class DlockEndpointWebTests {
 				assertThat(instance).extractingPath("heldLocks[*].kind")
 					.asArray()
 					.containsExactly("SEMAPHORE", "SEMAPHORE");
+				assertThat(instance).extractingPath("heldLocks[*].limit").asArray().containsExactly(2, 2);
 				assertThat(instance).extractingPath("awaitedLocks")
-					.isEqualTo(List.of(Map.of("key", "model", "kind", "SEMAPHORE", "holder", "shared", "position", 1,
-							"waiterCount", 3)));
+					.isEqualTo(List.of(Map.of("key", "model", "kind", "SEMAPHORE", "limit", 2, "holder", "shared",
+							"position", 1, "waiterCount", 3)));
 				assertThat(send("DELETE", "/locks/model").statusCode()).isEqualTo(200);
 				await().until(() -> !first.isValid() && !second.isValid());
 			}

@@ -139,7 +139,7 @@ class LockRegistryTests extends TwoInstancesTestSupport {
 			assertThat(held.remaining()).isPositive();
 		});
 		assertThat(status.awaited())
-			.containsExactly(new AwaitedLock("b", LockKind.LOCK, 1, this.elsewhere.instanceId(), 1));
+			.containsExactly(new AwaitedLock("b", LockKind.LOCK, 0, 1, this.elsewhere.instanceId(), 1));
 		assertThat(status.leaderships()).isEqualTo(Map.of("c", true));
 		assertThat(status.complete()).isTrue();
 		assertThat(this.registry.describe(1)).satisfies((some) -> {

@@ -121,7 +121,7 @@ class SharedWaiterQueueTests {
 		assertThat(this.fixture.events).containsExactlyInAnyOrder("listening a behind writer at 5",
 				"listening a behind writer at 8", "listening a behind writer at 7", "listening a behind writer at 10");
 		assertThat(this.fixture.registry.describe(10).awaited())
-			.containsExactly(new InstanceStatus.AwaitedLock("a", LockKind.SEMAPHORE, 4, "writer", 5));
+			.containsExactly(new InstanceStatus.AwaitedLock("a", LockKind.SEMAPHORE, 2, 4, "writer", 5));
 	}
 
 	// Calls that do not wait
