@@ -70,8 +70,8 @@ public final class AdmissionInterceptor implements LockInterceptor {
 	 */
 	public LockedInvocation createInvocation(AdmissionAttribute attribute, @Nullable CallContext outer,
 			Admission admission) {
-		return new LockedInvocation(attribute, admission, outer, null, attribute.observationName(),
-				this.observationRegistry);
+		return new LockedInvocation(attribute, admission, admission.createContext(outer, null),
+				attribute.observationName(), this.observationRegistry);
 	}
 
 	private static Admission acquire(AdmissionAttribute attribute, AdmissionRequest request) {

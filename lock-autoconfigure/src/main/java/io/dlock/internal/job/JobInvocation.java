@@ -38,7 +38,8 @@ final class JobInvocation extends LockedInvocation {
 	JobInvocation(JobDefinition job, @Nullable CallContext outer, Admission admission,
 			@Nullable ClaimedExecution claimed, ExecutionLogger executionLogger,
 			Supplier<ObservationRegistry> observationRegistry) {
-		super(job, admission, outer, startedAttempt(claimed, outer), "dlock.job.run", observationRegistry);
+		super(job, admission, admission.createContext(outer, startedAttempt(claimed, outer)), "dlock.job.run",
+				observationRegistry);
 		this.job = job;
 		this.claimed = claimed;
 		this.executionLogger = executionLogger;

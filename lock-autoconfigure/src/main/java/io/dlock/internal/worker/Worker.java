@@ -155,8 +155,8 @@ final class Worker {
 	private Duration runUnderLock(Lease lease, Duration previousBackoff) {
 		Instant startTime = Instant.now();
 		Admission admission = new DefaultLeaseGroup(List.of(lease));
-		LockedInvocation invocation = new LockedInvocation(this.definition, admission, null, null, "unobserved",
-				() -> ObservationRegistry.NOOP);
+		LockedInvocation invocation = new LockedInvocation(this.definition, admission,
+				admission.createContext(null, null), "unobserved", () -> ObservationRegistry.NOOP);
 		this.invocation = invocation;
 		logger.info("{} started on this instance with token {}", this.definition, lease.fencingToken());
 		try {

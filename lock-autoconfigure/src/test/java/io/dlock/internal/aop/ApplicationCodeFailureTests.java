@@ -26,7 +26,7 @@ import static org.awaitility.Awaitility.await;
  */
 class ApplicationCodeFailureTests {
 
-	private static final RuntimeException FAILURE = new IllegalStateException("application code");
+	private static final String FAILURE = "application code";
 
 	private final AopTestContext context = new AopTestContext();
 
@@ -47,7 +47,7 @@ class ApplicationCodeFailureTests {
 			Throwable thrown = catchThrowable(call::get);
 			await().until(() -> !this.context.isHeld("work"));
 			if (culprit.precedesMethod()) {
-				assertThat(thrown).isSameAs(FAILURE);
+				assertThat(thrown).hasMessage(FAILURE);
 			}
 		}
 	}
@@ -71,7 +71,7 @@ class ApplicationCodeFailureTests {
 
 		private boolean failIf(Culprit culprit) {
 			if (this == culprit) {
-				throw FAILURE;
+				throw new IllegalStateException(FAILURE);
 			}
 			return true;
 		}
