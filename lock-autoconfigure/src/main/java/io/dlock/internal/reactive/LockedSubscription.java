@@ -1,15 +1,20 @@
 package io.dlock.internal.reactive;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
+import io.dlock.DistributedLock;
+import io.dlock.DistributedSemaphore;
 import io.dlock.Lease;
 import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.AdmissionRequest;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.DefaultLeaseGroup;
+import io.dlock.internal.core.DefaultSemaphore;
+import io.dlock.internal.core.LockRequest;
 import io.dlock.internal.core.RetainedLeases;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -77,8 +82,22 @@ public final class LockedSubscription<T> {
 		sink.onRequest(this.upstream::request).onCancel(() -> this.cancelled.complete(null));
 	}
 
-	/** Returns a publisher that is admitted and runs the work for each subscription. */
-	public static <T> Flux<T> of(AdmissionRequest request, Publisher<T> work, boolean stream) {
+	/** Returns a publisher that runs the work under a lock for each subscription. */
+	public static <T> Flux<T> withLock(DistributedLock lock, Duration timeout, Publisher<T> work, boolean stream) {
+		return of(new LockRequest(List.of(lock), timeout), work, stream);
+	}
+
+	/** Returns a publisher that runs the work with a permit for each subscription. */
+	public static <T> Flux<T> withPermit(DistributedSemaphore semaphore, Duration timeout, Publisher<T> work,
+			boolean stream) {
+		if (!(semaphore instanceof DefaultSemaphore own)) {
+			throw new IllegalArgumentException("semaphore (" + semaphore
+					+ ") was not obtained from dlock's LockRegistry." + " In a test, use TestLocks instead of a mock");
+		}
+		return of(own.request(timeout), work, stream);
+	}
+
+	private static <T> Flux<T> of(AdmissionRequest request, Publisher<T> work, boolean stream) {
 		return acquiring(request, stream,
 				(enclosing, admission, subscriberContext) -> new LockedWork<>(admission.createContext(enclosing, null),
 						work, (failure) -> admission.releaseAsync().thenApply((released) -> failure)));
