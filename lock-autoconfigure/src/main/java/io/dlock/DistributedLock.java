@@ -109,8 +109,8 @@ public interface DistributedLock extends Lock {
 	 * @throws LockTimeoutException if the thread is in a transaction and has waited for
 	 * three TTLs
 	 * @throws LockLostException if the current thread owns the lock and has lost it
-	 * @throws IllegalStateException if the current thread owns a permit or the read lock
-	 * of this key and requests it in another mode
+	 * @throws IllegalStateException if the current thread would upgrade its read lock, or
+	 * is in a call that holds a permit with the same key
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -123,8 +123,8 @@ public interface DistributedLock extends Lock {
 	 * @throws LockTimeoutException if the thread is in a transaction and has waited for
 	 * three TTLs
 	 * @throws LockLostException if the current thread owns the lock and has lost it
-	 * @throws IllegalStateException if the current thread owns a permit or the read lock
-	 * of this key and requests it in another mode
+	 * @throws IllegalStateException if the current thread would upgrade its read lock, or
+	 * is in a call that holds a permit with the same key
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -136,8 +136,8 @@ public interface DistributedLock extends Lock {
 	 * method blocks only until the store has responded.
 	 * @return {@code true} if the lock was acquired
 	 * @throws LockLostException if the current thread owns the lock and has lost it
-	 * @throws IllegalStateException if the current thread owns a permit or the read lock
-	 * of this key and requests it in another mode
+	 * @throws IllegalStateException if the current thread would upgrade its read lock, or
+	 * is in a call that holds a permit with the same key
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -151,8 +151,8 @@ public interface DistributedLock extends Lock {
 	 * @return {@code true} if the lock was acquired, {@code false} if the time elapsed
 	 * @throws InterruptedException if the thread is interrupted before or while waiting
 	 * @throws LockLostException if the current thread owns the lock and has lost it
-	 * @throws IllegalStateException if the current thread owns a permit or the read lock
-	 * of this key and requests it in another mode
+	 * @throws IllegalStateException if the current thread would upgrade its read lock, or
+	 * is in a call that holds a permit with the same key
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -171,8 +171,7 @@ public interface DistributedLock extends Lock {
 	 * it was taken.
 	 * @throws IllegalMonitorStateException if the current thread has no such hold
 	 * @throws LockLostException if the lock has been lost, unless a
-	 * {@link StaleLockException} has already reported the loss. The hold ends
-	 * nevertheless.
+	 * {@link StaleLockException} has already reported the loss. The hold ends regardless.
 	 */
 	@Override
 	void unlock();
@@ -200,8 +199,8 @@ public interface DistributedLock extends Lock {
 	 * @throws LockTimeoutException if the thread is in a transaction and has waited for
 	 * three TTLs
 	 * @throws LockLostException if the current thread owns the lock and has lost it
-	 * @throws IllegalStateException if the current thread owns a permit or the read lock
-	 * of this key and requests it in another mode
+	 * @throws IllegalStateException if the current thread would upgrade its read lock, or
+	 * is in a call that holds a permit with the same key
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -213,8 +212,8 @@ public interface DistributedLock extends Lock {
 	 * @return the lease, which the caller must close, or an empty {@code Optional} if the
 	 * lock is held
 	 * @throws LockLostException if the current thread owns the lock and has lost it
-	 * @throws IllegalStateException if the current thread owns a permit or the read lock
-	 * of this key and requests it in another mode
+	 * @throws IllegalStateException if the current thread would upgrade its read lock, or
+	 * is in a call that holds a permit with the same key
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -227,8 +226,8 @@ public interface DistributedLock extends Lock {
 	 * timeout elapsed
 	 * @throws InterruptedException if the thread is interrupted before or while waiting
 	 * @throws LockLostException if the current thread owns the lock and has lost it
-	 * @throws IllegalStateException if the current thread owns a permit or the read lock
-	 * of this key and requests it in another mode
+	 * @throws IllegalStateException if the current thread would upgrade its read lock, or
+	 * is in a call that holds a permit with the same key
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */

@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
  * <h2>Acquisition</h2>
  * <p>
  * Every acquisition takes its own permit, even if the thread already holds one. Waiters
- * are served in order of arrival, except that younger waiters of other instances may pass
- * when many permits become free at once. No waiter starves, and an attempt that does not
- * wait never overtakes a waiter of its instance.
+ * are served in order of arrival, except that later waiters on other instances may
+ * overtake earlier ones when many permits become free at once. No waiter starves, and an
+ * attempt that does not wait never overtakes a waiter of its instance.
  * <p>
  * If the caller or its transaction holds a lock with the same key, every method that
  * acquires a permit throws an {@link IllegalStateException}, because the caller could
@@ -38,9 +38,9 @@ import org.jspecify.annotations.Nullable;
  * the limit can therefore be exceeded until those calls have ended.
  * <p>
  * A callback is stopped if it exceeds its {@link LockOptions#maxHold() maxHold} or
- * outlasts a graceful shutdown, even if its permit was lost before, and if an operator
- * force-releases a permit that is still held. Its thread is then interrupted, and the
- * caller receives a {@link LockLostException}.
+ * outlasts a graceful shutdown, even if its permit has already been lost. It is also
+ * stopped if an operator force-releases a permit that is still held. Its thread is then
+ * interrupted, and the caller receives a {@link LockLostException}.
  * <p>
  * Implementations are thread-safe.
  *

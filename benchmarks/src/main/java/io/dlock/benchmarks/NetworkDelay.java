@@ -57,8 +57,8 @@ final class NetworkDelay implements AutoCloseable {
 				Socket delayed = connectToEcho(echoProxy.port(), server)) {
 			for (int round = 0; round < CALIBRATION_ROUNDS; round++) {
 				oneWay = oneWay.plus(roundTrip.minus(measured).dividedBy(2));
-				if (oneWay.isNegative()) { // A burst of load has disturbed the last
-											// round.
+				if (oneWay.isNegative()) {
+					// A burst of load has disturbed the last round.
 					oneWay = roundTrip.dividedBy(2);
 				}
 				setDelay(echoProxy, oneWay);

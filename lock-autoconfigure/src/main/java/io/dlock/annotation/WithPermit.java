@@ -31,8 +31,8 @@ import java.lang.annotation.Target;
  * permit is acquired before both.
  * <p>
  * The annotation can be combined with {@link WithLock} or {@link SingletonJob}, unless
- * both declare the same key. The lock is acquired first, and a timeout of the permit
- * fails the call.
+ * both declare the same key. The lock is acquired first, and the call fails if the wait
+ * for the permit times out.
  * <p>
  * This annotation can be used as a meta-annotation and on interface methods. An
  * overriding method may redeclare it, provided that it does not change

@@ -12,9 +12,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What a call holds while its work runs: either {@linkplain DefaultLeaseGroup locks} or
- * {@linkplain DefaultPermit a permit}. The two implementations contain the rules in which
- * locks and permits differ, so the code that runs work treats both alike. Implementations
- * are thread-safe.
+ * {@linkplain DefaultPermit a permit}. The two implementations encapsulate the
+ * differences between locks and permits, so the code that runs work treats both alike.
+ * Implementations are thread-safe.
  */
 public interface Admission extends AutoCloseable {
 
@@ -39,7 +39,7 @@ public interface Admission extends AutoCloseable {
 	 */
 	<T, E extends Exception> T enter(LockedCallable<T, E> work) throws E;
 
-	/** Registers a listener for each lease because of which the work has to stop. */
+	/** Registers a listener that receives each lease that forces the work to stop. */
 	void onStop(Consumer<Lease> listener);
 
 	/**

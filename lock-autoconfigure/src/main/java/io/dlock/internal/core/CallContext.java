@@ -55,8 +55,8 @@ public final class CallContext {
 	}
 
 	/**
-	 * Makes a request for a caller that no thread represents. If it holds any leases, the
-	 * context tells a graceful shutdown that work in progress needs the request.
+	 * Makes a request for a caller that is not bound to a thread. If it holds any leases,
+	 * the context tells a graceful shutdown that work in progress needs the request.
 	 */
 	static <T> T requestOnBehalfOf(List<Lease> held, Supplier<T> request) {
 		return held.isEmpty() ? request.get() : DefaultLeaseGroup.EMPTY.createContext(null, null).run(request::get);

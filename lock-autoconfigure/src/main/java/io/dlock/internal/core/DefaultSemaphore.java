@@ -196,8 +196,8 @@ public final class DefaultSemaphore implements DistributedSemaphore {
 		}
 
 		@Override
-		@SuppressWarnings("FutureReturnValueIgnored") // Every outcome completes the
-														// result.
+		// Every outcome completes the result.
+		@SuppressWarnings("FutureReturnValueIgnored")
 		public CompletableFuture<Admission> acquireAsync(List<Lease> held) {
 			HeldLease own = DefaultSemaphore.this.threadLeases.findAmong(held, key());
 			assertNotLocked(own);

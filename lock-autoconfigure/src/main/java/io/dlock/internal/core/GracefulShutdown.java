@@ -145,7 +145,7 @@ final class GracefulShutdown {
 			.toList();
 	}
 
-	/** Also stops the work of permits that were lost earlier, which has continued. */
+	/** Also stops work that has continued after losing its permit. */
 	private void awaitStoppedWork() {
 		leasesInUse().forEach((lease) -> this.locks.permits().stop(lease, LossReason.SHUTDOWN));
 		await(this::isWorkFinished);

@@ -34,7 +34,7 @@ public record InstanceStatus(String id, String version, Instant startedAt, Strin
 	/**
 	 * A lock that an instance holds.
 	 *
-	 * @param limit the number of permits if the lease is one of them
+	 * @param limit the limit of the semaphore if the lease is a permit
 	 * @param acquiredBy the job that runs under the lock, or the thread that acquired it
 	 * @param remaining how long the lease stays valid without another renewal
 	 */
@@ -46,7 +46,7 @@ public record InstanceStatus(String id, String version, Instant startedAt, Strin
 	 * A lock that an instance waits for.
 	 *
 	 * @param kind the purpose for which the first waiter needs the lock
-	 * @param limit the number of permits if the first waiter needs one of them
+	 * @param limit the limit of the semaphore if the first waiter needs a permit
 	 * @param waiters the number of local waiters
 	 * @param holder the instance that holds the lock, or {@code null} if it is this
 	 * instance or not yet known

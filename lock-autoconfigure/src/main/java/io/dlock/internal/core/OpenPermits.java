@@ -12,9 +12,8 @@ import io.dlock.LossReason;
 /**
  * The permits of a session that have not been closed, including lost ones, and the rule
  * for stopping their work. A permit protects no data, so its work continues when the
- * lease expires, is deleted or is taken over. The state machine forgets such a lease,
- * which leaves it to this class to apply {@code maxHold} and a shutdown. This class is
- * thread-safe.
+ * lease expires, is deleted or is taken over. The state machine forgets such a lease, so
+ * this class enforces {@code maxHold} and the shutdown. This class is thread-safe.
  */
 final class OpenPermits {
 

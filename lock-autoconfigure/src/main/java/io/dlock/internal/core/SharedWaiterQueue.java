@@ -17,9 +17,9 @@ import org.jspecify.annotations.Nullable;
  * load on the store does not grow with their number. This class is thread-safe.
  * <p>
  * Only the oldest waiters are <em>admitted</em>: each gets a {@link LockStateMachine} and
- * a request in the store. When one of them has its outcome, the next waiter is admitted.
- * A request carries the age of its waiter and the store sorts by age, so a request that
- * is sent late still goes ahead of the younger waiters of other instances.
+ * a request in the store. When one of them stops waiting, the next waiter is admitted. A
+ * request carries the age of its waiter and the store sorts by age, so a request that is
+ * sent late still goes ahead of the younger waiters of other instances.
  * <p>
  * The other waiters send nothing. The responses to the admitted waiters apply to them as
  * well: if the store queues an earlier request or fails it, it would do the same to
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 final class SharedWaiterQueue implements Waiter.Queue {
 
 	/**
-	 * The most requests that a key has in the store, which is also the most waiters that
+	 * The maximum number of requests per key in the store, and therefore of waiters that
 	 * this instance can serve per round trip. A lower limit needs only one request per
 	 * permit, because the next request is sent before a granted permit is released.
 	 */

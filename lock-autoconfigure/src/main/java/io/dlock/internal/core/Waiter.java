@@ -402,7 +402,7 @@ final class Waiter {
 
 	/**
 	 * Where a waiter waits: in a {@link LockStateMachine}, or in a
-	 * {@link SharedWaiterQueue} until that admits it to one.
+	 * {@link SharedWaiterQueue} until it is admitted to a state machine.
 	 */
 	interface Queue {
 

@@ -158,7 +158,7 @@ public final class LockedSubscription<T> {
 		return leases;
 	}
 
-	/** What the caller holds must stay held even if this work outlives the caller. */
+	/** The caller's leases must stay held even if this work outlives the caller. */
 	private CallContext retainEnclosing() {
 		if (this.caller != null) {
 			return this.caller.retain();
@@ -214,7 +214,7 @@ public final class LockedSubscription<T> {
 	 * Cancels the work, unless a transaction holds the lost lock and the store still
 	 * reserves it. Spring rolls a cancelled transaction back without waiting for its
 	 * work, so a statement that is just starting can follow the rollback and commit on
-	 * its own. A transaction that runs on fails its commit check instead.
+	 * its own. A transaction that continues fails its commit check instead.
 	 */
 	private void onLost(Lease lost) {
 		ReactiveTransactionLeases holder = (this.ownTransaction != null) ? this.ownTransaction : this.transaction;

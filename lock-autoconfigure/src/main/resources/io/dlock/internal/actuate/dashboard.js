@@ -331,7 +331,7 @@ function holderCell(lock) {
 	return [element('span', summary), ...lines];
 }
 
-/** The store knows only since when a key has had shared holders, which for a busy semaphore can be weeks. */
+/** The store knows only how long a key has had shared holders, which for a busy semaphore can be weeks. */
 function heldForCell({ key, acquiredAt, sharedHolders }) {
 	const oldestPermit = state.instance.heldLocks.find((lock) => lock.key === key && lock.limit);
 	const since = oldestPermit?.acquiredAt ?? acquiredAt;

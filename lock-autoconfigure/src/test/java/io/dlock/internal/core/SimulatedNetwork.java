@@ -75,7 +75,7 @@ final class SimulatedNetwork extends ForwardingStore {
 		});
 	}
 
-	/** A notification that carries a grant is only a hint when it is repeated. */
+	/** A notification that carries a grant is only a hint when it is redelivered. */
 	private Runnable createNotification(GrantId id, StoreListener listener) {
 		QueuedRequest request = this.queuedRequests.remove(id);
 		LockStatus status = describe(id.key()).toCompletableFuture().join();

@@ -220,8 +220,8 @@ final class LockTable implements AutoCloseable {
 				.toList();
 			assignments.append(assignment(column, changed, changed.size() == changes.size(), values));
 		}
-		boolean singleRow = changes.size() == 1; // The common case has a faster
-													// statement.
+		// The common case has a faster statement.
+		boolean singleRow = changes.size() == 1;
 		String condition = "id = ? AND version = ?";
 		List<Object> conditionValues = new ArrayList<>();
 		changes.forEach((change) -> conditionValues.add(change.before().id()));
@@ -244,7 +244,7 @@ final class LockTable implements AutoCloseable {
 				if (!SqlErrors.isLockWaitTimeout(ex)) {
 					throw ex;
 				}
-				// No row was written. A batch is repeated, skipping the locked rows.
+				// No row was written. A batch is retried, skipping the locked rows.
 				if (singleRow) {
 					return 0;
 				}

@@ -19,9 +19,10 @@ import io.dlock.internal.store.Handover;
 import io.dlock.internal.store.StoreListener;
 
 /**
- * Dispatches the notifications that arrive on one {@link ConnectionSet}. One that repeats
- * the secret of a request that was queued through the same connections is a
- * {@link Handover}. Any other is only a hint for the listener. This class is thread-safe.
+ * Dispatches the notifications that arrive on one {@link ConnectionSet}. A notification
+ * that echoes the secret of a request that was queued through the same connections is a
+ * {@link Handover}. Any other notification is only a hint for the listener. This class is
+ * thread-safe.
  */
 final class NotificationDispatcher {
 
@@ -68,7 +69,7 @@ final class NotificationDispatcher {
 		}
 	}
 
-	/** Awaits the handover to a request that was queued, instead of an earlier one. */
+	/** Awaits the handover to a queued request, replacing any earlier request. */
 	CompletionStage<Handover> expectHandover(GrantId id, String secret) {
 		QueuedRequest request = new QueuedRequest(secret, new CompletableFuture<>());
 		this.queuedRequests.put(id, request);
