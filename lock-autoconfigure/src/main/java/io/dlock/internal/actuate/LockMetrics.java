@@ -88,7 +88,7 @@ public final class LockMetrics implements ApplicationListener<LockEvent>, Ordere
 			.tag("name", name)
 			.register(registry);
 		Gauge.builder("dlock.permit.waiters", () -> inspect((locks) -> locks.countPermitWaiters(method)))
-			.description("Number of callers that wait for a permit on this instance")
+			.description("Number of callers that are waiting for a permit on this instance")
 			.tag("name", name)
 			.register(registry);
 	}

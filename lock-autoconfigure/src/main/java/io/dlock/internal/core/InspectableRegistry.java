@@ -44,7 +44,7 @@ public interface InspectableRegistry extends LockRegistry {
 	long countPermits(@Nullable String method);
 
 	/**
-	 * Counts the callers that wait for a permit in this instance.
+	 * Counts the callers that are waiting for a permit in this instance.
 	 * @param method the method, as for {@link #countPermits}
 	 * @return the number of waiters
 	 */

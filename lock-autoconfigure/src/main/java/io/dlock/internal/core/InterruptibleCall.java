@@ -64,7 +64,7 @@ public final class InterruptibleCall {
 	/** Runs a callback on the current thread, and then closes its admission. */
 	static <T, E extends Exception> T runAndClose(Admission admission, LockedCallable<T, E> work) throws E {
 		try (admission) {
-			InterruptibleCall call = new InterruptibleCall("The callback under '" + admission.keys() + "'",
+			InterruptibleCall call = new InterruptibleCall("The callback for '" + admission.keys() + "'",
 					admission.createContext(CallContext.current(), null));
 			admission.onStop((lease) -> call.stop());
 			return call.run(() -> admission.enter(work));
