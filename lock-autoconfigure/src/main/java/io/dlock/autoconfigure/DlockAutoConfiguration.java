@@ -15,13 +15,13 @@ import io.dlock.internal.diagnostics.StartupHints;
 import io.dlock.internal.diagnostics.StartupHints.StoreInUse;
 import io.dlock.internal.lifecycle.ContextEventDispatcher;
 import io.dlock.internal.lifecycle.CurrentRequest;
+import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.lifecycle.RegistryDependencyPostProcessor;
 import io.dlock.internal.lifecycle.RegistryLifecycle;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.testsupport.ContextLocksResetter;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.internal.worker.WorkerSupervisor;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,8 +48,10 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Fallback;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.ImportSelector;
+import org.springframework.context.annotation.Lazy;
 import org.springframework.context.annotation.Role;
 import org.springframework.core.Ordered;
 import org.springframework.core.env.Environment;
@@ -85,24 +87,35 @@ public final class DlockAutoConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	@ConditionalOnMissingBean(LockRegistry.class)
+	@ConditionalOnMissingBean(LockEngine.class)
 	static RegistryDependencyPostProcessor dlockRegistryDependencyPostProcessor(
 			ConfigurableListableBeanFactory beanFactory) {
 		return new RegistryDependencyPostProcessor(beanFactory);
 	}
 
-	@Bean(RegistryLifecycle.REGISTRY)
-	@ConditionalOnMissingBean(LockRegistry.class)
-	DefaultLockRegistry dlockRegistry(ObjectProvider<InMemoryLocks> memory, ObjectProvider<LockStore> stores,
+	@Bean(LockEngine.BEAN_NAME)
+	@ConditionalOnMissingBean(LockEngine.class)
+	LockEngine dlockEngine(ObjectProvider<InMemoryLocks> memory, ObjectProvider<LockStore> stores,
 			RegistrySettings settings, DlockProperties properties, ContextEventDispatcher events,
 			ObjectProvider<RegistryLifecycle> lifecycle, ConfigurableApplicationContext context) {
 		InMemoryLocks inMemory = memory.getIfAvailable();
-		DefaultLockRegistry registry = (inMemory != null) ? (DefaultLockRegistry) inMemory.registry()
+		DefaultLockRegistry registry = (inMemory != null) ? inMemory.registry()
 				: new DefaultLockRegistry(store(stores, properties), settings, List.of(events::dispatch));
 		// The lifecycle depends on the registry, so it may not exist when the first lock
 		// is requested.
 		registry.setOnDemandStarter(() -> RegistryLifecycle.openOnDemand(lifecycle, context));
-		return registry;
+		return new LockEngine(registry);
+	}
+
+	/**
+	 * A fallback, so that an application's own registry can both inject and supersede it.
+	 */
+	@Bean(RegistryLifecycle.REGISTRY)
+	@Fallback
+	@Lazy(false) // The first lookup may come from a destruction callback.
+	@ConditionalOnBean(value = LockEngine.class, search = SearchStrategy.CURRENT)
+	LockRegistry dlockRegistry(LockEngine engine) {
+		return engine.registry();
 	}
 
 	private static LockStore store(ObjectProvider<LockStore> stores, DlockProperties properties) {
@@ -133,31 +146,28 @@ public final class DlockAutoConfiguration {
 				ProcessHandle.current().pid());
 	}
 
-	/** Returns null if the application or a test has replaced the registry. */
 	@Bean
-	@ConditionalOnBean(value = LockRegistry.class, search = SearchStrategy.CURRENT)
-	@Nullable RegistryLifecycle dlockRegistryLifecycle(LockRegistry registry, DlockProperties properties,
+	@ConditionalOnBean(value = LockEngine.class, search = SearchStrategy.CURRENT)
+	RegistryLifecycle dlockRegistryLifecycle(LockEngine engine, DlockProperties properties,
 			ObjectProvider<TransactionBinding> transactions, ContextEventDispatcher events,
 			ConfigurableApplicationContext context, ObjectProvider<LifecycleProperties> lifecycleProperties) {
-		if (!(RegistryLifecycle.unwrap(registry) instanceof DefaultLockRegistry managed)) {
-			return null;
-		}
-		transactions.ifAvailable(managed::setTransactionBinding);
+		DefaultLockRegistry registry = engine.registry();
+		transactions.ifAvailable(registry::setTransactionBinding);
 		if (ClassUtils.isPresent("org.springframework.web.context.request.RequestContextHolder", null)) {
-			managed.setUnitOfWorkResolver(new CurrentRequest());
+			registry.setUnitOfWorkResolver(new CurrentRequest());
 		}
-		RegistryLifecycle lifecycle = new RegistryLifecycle(managed, context, events,
+		RegistryLifecycle lifecycle = new RegistryLifecycle(registry, context, events,
 				() -> lifecycleProperties.getIfAvailable(LifecycleProperties::new).getTimeoutPerShutdownPhase(),
 				properties.commandTimeout());
-		managed.setOnDemandStarter(lifecycle::openOnDemand);
-		// The application's beans depend on the registry, not on its lifecycle.
-		((DefaultSingletonBeanRegistry) context.getBeanFactory()).registerDisposableBean(RegistryLifecycle.REGISTRY,
+		registry.setOnDemandStarter(lifecycle::openOnDemand);
+		// The application's beans depend on the engine, not on its lifecycle.
+		((DefaultSingletonBeanRegistry) context.getBeanFactory()).registerDisposableBean(LockEngine.BEAN_NAME,
 				lifecycle::destroy);
 		return lifecycle;
 	}
 
 	@Bean
-	@ConditionalOnBean(value = LockRegistry.class, search = SearchStrategy.CURRENT)
+	@ConditionalOnBean(value = LockEngine.class, search = SearchStrategy.CURRENT)
 	StartupHints dlockStartupHints(ConfigurableApplicationContext context, DlockProperties properties) {
 		return new StartupHints(context, storeInUse(context), properties.leaderElection().keys(),
 				properties.workers().enabled());
@@ -172,12 +182,12 @@ public final class DlockAutoConfiguration {
 
 	/** Joins the configured elections, but only in the context that owns the registry. */
 	@Bean
-	@ConditionalOnBean(value = LockRegistry.class, search = SearchStrategy.CURRENT)
-	ApplicationListener<ApplicationReadyEvent> dlockLeaderElections(ApplicationContext context, LockRegistry registry,
+	@ConditionalOnBean(value = LockEngine.class, search = SearchStrategy.CURRENT)
+	ApplicationListener<ApplicationReadyEvent> dlockLeaderElections(ApplicationContext context, LockEngine engine,
 			DlockProperties properties) {
 		return (event) -> {
 			if (event.getApplicationContext() == context) {
-				properties.leaderElection().keys().forEach(registry::joinElection);
+				properties.leaderElection().keys().forEach(engine.registry()::joinElection);
 			}
 		};
 	}
@@ -230,8 +240,8 @@ public final class DlockAutoConfiguration {
 
 		@Bean
 		ContextLocksResetter dlockLocksResetter(InMemoryLocks locks, ObjectProvider<RegistryLifecycle> lifecycle,
-				ObjectProvider<LockRegistry> registry, WorkerSupervisor workers, DlockProperties properties) {
-			return new ContextLocksResetter(locks, lifecycle, registry, workers, properties.leaderElection().keys());
+				WorkerSupervisor workers, DlockProperties properties) {
+			return new ContextLocksResetter(locks, lifecycle, workers, properties.leaderElection().keys());
 		}
 
 	}

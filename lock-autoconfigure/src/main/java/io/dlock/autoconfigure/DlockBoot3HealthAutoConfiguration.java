@@ -1,10 +1,8 @@
 package io.dlock.autoconfigure;
 
-import io.dlock.LockRegistry;
 import io.dlock.internal.actuate.Boot3HealthInterceptor;
 import io.dlock.internal.actuate.LockHealth;
-import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.lifecycle.RegistryLifecycle;
+import io.dlock.internal.lifecycle.LockEngine;
 
 import org.springframework.aop.framework.ProxyFactoryBean;
 import org.springframework.beans.factory.ObjectProvider;
@@ -27,7 +25,7 @@ import org.springframework.util.ClassUtils;
 @AutoConfiguration(after = DlockAutoConfiguration.class)
 @ConditionalOnClass(name = DlockBoot3HealthAutoConfiguration.HEALTH_INDICATOR)
 @ConditionalOnExpression("${management.health.dlock.enabled:${management.health.defaults.enabled:true}}")
-@ConditionalOnBean(DefaultLockRegistry.class)
+@ConditionalOnBean(LockEngine.class)
 @Conditional(OnDlockEnabledCondition.class)
 public final class DlockBoot3HealthAutoConfiguration {
 
@@ -35,10 +33,10 @@ public final class DlockBoot3HealthAutoConfiguration {
 
 	@Bean
 	@ConditionalOnMissingBean(name = "dlockHealthIndicator")
-	ProxyFactoryBean dlockHealthIndicator(ObjectProvider<LockRegistry> registry) {
+	ProxyFactoryBean dlockHealthIndicator(ObjectProvider<LockEngine> engine) {
 		ProxyFactoryBean indicator = new ProxyFactoryBean();
 		indicator.setInterfaces(ClassUtils.resolveClassName(HEALTH_INDICATOR, null));
-		indicator.addAdvice(new Boot3HealthInterceptor(() -> LockHealth.of(RegistryLifecycle.findDefault(registry))));
+		indicator.addAdvice(new Boot3HealthInterceptor(() -> LockHealth.of(engine.getObject().registry())));
 		return indicator;
 	}
 

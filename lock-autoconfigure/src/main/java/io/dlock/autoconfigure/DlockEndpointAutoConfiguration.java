@@ -1,13 +1,11 @@
 package io.dlock.autoconfigure;
 
-import io.dlock.LockRegistry;
 import io.dlock.internal.actuate.Dashboard;
 import io.dlock.internal.actuate.DashboardEndpointWebExtension;
 import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.actuate.DlockEndpointJmxExtension;
-import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.JobOperations;
-import io.dlock.internal.lifecycle.RegistryLifecycle;
+import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.reactive.ReactiveDashboardEndpointWebExtension;
 import io.dlock.internal.worker.WorkerSupervisor;
 
@@ -35,15 +33,14 @@ import org.springframework.core.env.Environment;
 @AutoConfiguration(after = DlockAutoConfiguration.class)
 @ConditionalOnClass(ConditionalOnAvailableEndpoint.class)
 @ConditionalOnAvailableEndpoint(DlockEndpoint.class)
-@ConditionalOnBean(InternalRegistry.class)
+@ConditionalOnBean(LockEngine.class)
 @Conditional(OnDlockEnabledCondition.class)
 public final class DlockEndpointAutoConfiguration {
 
 	@Bean
 	@ConditionalOnMissingBean
-	DlockEndpoint dlockEndpoint(ObjectProvider<LockRegistry> registry, JobOperations jobs, WorkerSupervisor workers) {
-		return new DlockEndpoint(() -> (InternalRegistry) RegistryLifecycle.unwrap(registry.getObject()), jobs,
-				workers);
+	DlockEndpoint dlockEndpoint(ObjectProvider<LockEngine> engine, JobOperations jobs, WorkerSupervisor workers) {
+		return new DlockEndpoint(() -> engine.getObject().registry(), jobs, workers);
 	}
 
 	@Bean

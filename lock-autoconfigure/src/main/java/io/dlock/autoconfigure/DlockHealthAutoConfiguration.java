@@ -1,9 +1,7 @@
 package io.dlock.autoconfigure;
 
-import io.dlock.LockRegistry;
 import io.dlock.internal.actuate.LockHealth;
-import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.lifecycle.RegistryLifecycle;
+import io.dlock.internal.lifecycle.LockEngine;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -24,15 +22,15 @@ import org.springframework.context.annotation.Conditional;
 @AutoConfiguration(after = DlockAutoConfiguration.class)
 @ConditionalOnClass(HealthIndicator.class)
 @ConditionalOnEnabledHealthIndicator("dlock")
-@ConditionalOnBean(DefaultLockRegistry.class)
+@ConditionalOnBean(LockEngine.class)
 @Conditional(OnDlockEnabledCondition.class)
 public final class DlockHealthAutoConfiguration {
 
 	@Bean
 	@ConditionalOnMissingBean(name = "dlockHealthIndicator")
-	HealthIndicator dlockHealthIndicator(ObjectProvider<LockRegistry> registry) {
+	HealthIndicator dlockHealthIndicator(ObjectProvider<LockEngine> engine) {
 		return () -> {
-			LockHealth health = LockHealth.of(RegistryLifecycle.findDefault(registry));
+			LockHealth health = LockHealth.of(engine.getObject().registry());
 			return Health.status(health.status()).withDetails(health.details()).build();
 		};
 	}

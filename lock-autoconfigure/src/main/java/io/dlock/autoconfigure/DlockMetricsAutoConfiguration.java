@@ -1,10 +1,9 @@
 package io.dlock.autoconfigure;
 
-import io.dlock.LockRegistry;
 import io.dlock.internal.actuate.JobMetrics;
 import io.dlock.internal.actuate.LockMetrics;
 import io.dlock.internal.job.JobPoller;
-import io.dlock.internal.lifecycle.RegistryLifecycle;
+import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.worker.WorkerSupervisor;
 import io.micrometer.core.instrument.MeterRegistry;
 
@@ -33,10 +32,10 @@ import org.springframework.context.annotation.Conditional;
 public final class DlockMetricsAutoConfiguration {
 
 	@Bean
-	@ConditionalOnBean(value = LockRegistry.class, search = SearchStrategy.CURRENT)
+	@ConditionalOnBean(value = LockEngine.class, search = SearchStrategy.CURRENT)
 	@ConditionalOnMissingBean
-	LockMetrics dlockMetrics(ObjectProvider<LockRegistry> registry) {
-		return new LockMetrics(() -> RegistryLifecycle.unwrap(registry.getObject()));
+	LockMetrics dlockMetrics(ObjectProvider<LockEngine> engine) {
+		return new LockMetrics(() -> engine.getObject().registry());
 	}
 
 	@Bean

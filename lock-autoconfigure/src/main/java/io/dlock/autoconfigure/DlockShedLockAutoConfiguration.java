@@ -1,8 +1,7 @@
 package io.dlock.autoconfigure;
 
-import io.dlock.LockRegistry;
-import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.JobCatalog;
+import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.shedlock.DlockLockProvider;
 import io.dlock.internal.shedlock.MigrationWarning;
 import net.javacrumbs.shedlock.core.LockConfigurationExtractor;
@@ -30,10 +29,10 @@ public final class DlockShedLockAutoConfiguration {
 
 	@Bean
 	@Lazy(false) // ShedLock's first lookup may come from a destruction callback.
-	@ConditionalOnBean(InternalRegistry.class)
+	@ConditionalOnBean(LockEngine.class)
 	@ConditionalOnMissingBean
-	LockProvider dlockLockProvider(LockRegistry locks) {
-		return new DlockLockProvider(locks);
+	LockProvider dlockLockProvider(LockEngine engine) {
+		return new DlockLockProvider(engine.registry());
 	}
 
 	@Bean

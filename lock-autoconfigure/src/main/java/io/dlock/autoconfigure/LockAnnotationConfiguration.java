@@ -2,11 +2,10 @@ package io.dlock.autoconfigure;
 
 import java.util.function.Supplier;
 
-import io.dlock.LockRegistry;
 import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
 import io.dlock.internal.aop.LockAttributeSource;
 import io.dlock.internal.aop.PreLockCheckPostProcessor;
-import io.dlock.internal.diagnostics.JobSupportCheck;
+import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.ExecutionClaimer;
 import io.dlock.internal.job.JobAnnotationParser;
 import io.dlock.internal.job.JobCatalog;
@@ -17,7 +16,7 @@ import io.dlock.internal.job.JobSchedulingConfigurer;
 import io.dlock.internal.job.ScheduledCallPostProcessor;
 import io.dlock.internal.lifecycle.ApplicationBeans;
 import io.dlock.internal.lifecycle.BackgroundWorkStarter;
-import io.dlock.internal.lifecycle.RegistryLifecycle;
+import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.reactive.ReactorAdvice;
 import io.dlock.internal.worker.WorkerAnnotationParser;
 import io.dlock.internal.worker.WorkerBeanCollector;
@@ -26,7 +25,6 @@ import io.micrometer.observation.ObservationRegistry;
 
 import org.springframework.beans.factory.BeanCreationNotAllowedException;
 import org.springframework.beans.factory.ObjectProvider;
-import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.context.ApplicationContext;
@@ -63,16 +61,16 @@ class LockAnnotationConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static ExecutionClaimer dlockExecutionClaimer(ObjectProvider<LockRegistry> registry) {
-		return new ExecutionClaimer(() -> RegistryLifecycle.unwrap(registry.getObject()));
+	static ExecutionClaimer dlockExecutionClaimer(ObjectProvider<LockEngine> engine) {
+		return new ExecutionClaimer(() -> engine.getObject().registry());
 	}
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static LockAnnotationBeanPostProcessor dlockAnnotationBeanPostProcessor(ObjectProvider<LockRegistry> registry,
+	static LockAnnotationBeanPostProcessor dlockAnnotationBeanPostProcessor(ObjectProvider<LockEngine> engine,
 			LockAttributeSource attributeSource, ExecutionClaimer claimer,
 			ObjectProvider<ObservationRegistry> observations, ApplicationContext context) {
-		Supplier<LockRegistry> locks = () -> RegistryLifecycle.unwrap(registry.getObject());
+		Supplier<InternalRegistry> locks = () -> engine.getObject().registry();
 		Supplier<ObservationRegistry> observationRegistry = () -> observationRegistry(observations);
 		// Unlike a constructor reference, the lambda does not load the class that needs
 		// Reactor.
@@ -109,11 +107,6 @@ class LockAnnotationConfiguration {
 		}
 	}
 
-	@Bean
-	SmartInitializingSingleton dlockJobSupportCheck(ConfigurableListableBeanFactory beanFactory) {
-		return new JobSupportCheck(beanFactory);
-	}
-
 	/** Runs first, because other configurers may schedule tasks immediately. */
 	@Bean
 	JobSchedulingConfigurer dlockJobSchedulingConfigurer(JobCatalog jobs, ConfigurableListableBeanFactory beanFactory) {
@@ -145,7 +138,7 @@ class LockAnnotationConfiguration {
 	WorkerSupervisor dlockWorkerSupervisor(ApplicationContext context, WorkerBeanCollector collector,
 			LockAttributeSource attributeSource) {
 		return new WorkerSupervisor(context, collector, attributeSource,
-				() -> RegistryLifecycle.unwrap(context.getBean(LockRegistry.class)));
+				() -> context.getBean(LockEngine.class).registry());
 	}
 
 	@Bean

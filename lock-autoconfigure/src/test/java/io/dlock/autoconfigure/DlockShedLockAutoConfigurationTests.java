@@ -53,6 +53,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;
 import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.verifyNoInteractions;
 
 /**
  * Tests for {@link DlockShedLockAutoConfiguration}.
@@ -212,9 +213,13 @@ class DlockShedLockAutoConfigurationTests {
 	}
 
 	@Test
-	void backsOffWithCustomLockRegistry() {
-		this.contexts.withBean("mine", LockRegistry.class, () -> mock())
-			.run((context) -> assertThat(context).hasNotFailed().doesNotHaveBean(LockProvider.class));
+	void usesEngineDespiteCustomLockRegistry() {
+		this.contexts.withBean("mine", LockRegistry.class, () -> mock()).run((context) -> {
+			LockConfiguration lock = new LockConfiguration(Instant.now(), "report", Duration.ofMinutes(1),
+					Duration.ZERO);
+			context.getBean(LockProvider.class).lock(lock).orElseThrow().unlock();
+			verifyNoInteractions(context.getBean("mine"));
+		});
 	}
 
 	@Configuration(proxyBeanMethods = false)

@@ -5,6 +5,7 @@ import java.util.List;
 
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.RegistrySettings;
+import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.store.redis.RedisStoreFixture;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.test.support.AbstractLockProviderIntegrationTest;
@@ -39,7 +40,7 @@ class ShedLockSuiteTests extends AbstractLockProviderIntegrationTest {
 
 	@Override
 	protected LockProvider getLockProvider() {
-		return new DlockShedLockAutoConfiguration().dlockLockProvider(this.locks);
+		return new DlockShedLockAutoConfiguration().dlockLockProvider(new LockEngine(this.locks));
 	}
 
 	@Override

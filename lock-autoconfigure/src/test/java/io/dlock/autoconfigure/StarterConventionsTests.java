@@ -26,10 +26,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.mockito.AdditionalAnswers;
 
 import org.springframework.beans.factory.ObjectProvider;
-import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.beans.factory.support.RootBeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
@@ -59,9 +57,7 @@ import org.springframework.scheduling.config.ScheduledTaskRegistrar;
 import org.springframework.stereotype.Component;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.assertThatNoException;
-import static org.mockito.BDDMockito.given;
 import static org.mockito.Mockito.mock;
 
 /**
@@ -199,17 +195,6 @@ class StarterConventionsTests {
 	}
 
 	@Test
-	void replacedRegistryFailsStartupOnlyIfThereAreJobs() {
-		LockRegistry custom = mock();
-		given(custom.instanceId()).willReturn("custom");
-		ApplicationContextRunner replaced = this.runner.withBean(LockRegistry.class, () -> custom);
-		replaced.run((context) -> assertThat(context).hasNotFailed());
-		replaced.withBean(Job.class)
-			.run((context) -> assertThat(context).getFailure()
-				.hasMessageContainingAll("@SingletonJob requires", "Job.run"));
-	}
-
-	@Test
 	void proxiedRegistrySupportsJobs() {
 		this.runner.withUserConfiguration(RegistryLifecycleTests.Proxies.class)
 			.withBean(Job.class)
@@ -250,25 +235,6 @@ class StarterConventionsTests {
 			context.getBean(LockMetrics.class).bindTo(meters);
 			assertThat(meters.get("dlock.store.available").gauge().value()).isZero();
 		}
-	}
-
-	@Test
-	void registryBehindPlainDecoratorExplainsWhyItIsNotRunning() {
-		this.runner.withBean(BeanPostProcessor.class, () -> new BeanPostProcessor() {
-
-			@Override
-			public Object postProcessAfterInitialization(Object bean, String name) {
-				return (bean instanceof LockRegistry) ? mock(LockRegistry.class, AdditionalAnswers.delegatesTo(bean))
-						: bean;
-			}
-
-		})
-			.withPropertyValues("dlock.store=jdbc")
-			.withBean(DataSource.class,
-					() -> DataSourceBuilder.create().url("jdbc:h2:mem:" + UUID.randomUUID()).build())
-			.run((context) -> assertThatIllegalStateException()
-				.isThrownBy(context.getBean(LockRegistry.class).obtain("a")::tryLock)
-				.withMessageContaining("wrapped or replaced"));
 	}
 
 	@Test

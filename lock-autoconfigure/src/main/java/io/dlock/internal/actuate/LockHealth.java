@@ -3,8 +3,7 @@ package io.dlock.internal.actuate;
 import java.time.Instant;
 import java.util.Map;
 
-import io.dlock.internal.core.InspectableRegistry;
-import org.jspecify.annotations.Nullable;
+import io.dlock.internal.core.InternalRegistry;
 
 /**
  * The health of the lock store, determined without contacting it. This type does not use
@@ -17,14 +16,11 @@ public record LockHealth(String status, Map<String, ?> details) {
 
 	/**
 	 * Determines the current health.
-	 * @param registry the registry, or {@code null} if a test has replaced it with a mock
+	 * @param registry the registry
 	 * @return {@code OUT_OF_SERVICE} until the store has responded once, and then
 	 * {@code UP} or {@code DOWN}
 	 */
-	public static LockHealth of(@Nullable InspectableRegistry registry) {
-		if (registry == null) {
-			return new LockHealth("UNKNOWN", Map.of());
-		}
+	public static LockHealth of(InternalRegistry registry) {
 		if (!registry.isRunning()) {
 			return outOfService("The lock registry is not running");
 		}

@@ -6,11 +6,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
-import java.util.function.ToLongFunction;
 
 import io.dlock.FailureReason;
 import io.dlock.LockKind;
-import io.dlock.LockRegistry;
 import io.dlock.LossReason;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
@@ -18,7 +16,7 @@ import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockListeningEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
-import io.dlock.internal.core.InspectableRegistry;
+import io.dlock.internal.core.InternalRegistry;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -49,7 +47,7 @@ public final class LockMetrics implements ApplicationListener<LockEvent>, Ordere
 
 	private static final String LOST = "dlock.lock.lost";
 
-	private final Supplier<LockRegistry> lockRegistry;
+	private final Supplier<InternalRegistry> lockRegistry;
 
 	private final List<MeterRegistry> meterRegistries = new CopyOnWriteArrayList<>();
 
@@ -61,7 +59,7 @@ public final class LockMetrics implements ApplicationListener<LockEvent>, Ordere
 	 * @param lockRegistry supplies the lock registry, which is only resolved when a gauge
 	 * is read
 	 */
-	public LockMetrics(Supplier<LockRegistry> lockRegistry) {
+	public LockMetrics(Supplier<InternalRegistry> lockRegistry) {
 		this.lockRegistry = lockRegistry;
 	}
 
@@ -70,7 +68,7 @@ public final class LockMetrics implements ApplicationListener<LockEvent>, Ordere
 		Gauge.builder("dlock.lock.active", () -> this.lockRegistry.get().leases().size())
 			.description("Number of locks and permits currently held by this instance")
 			.register(registry);
-		Gauge.builder("dlock.store.available", () -> isStoreAvailable() ? 1 : 0)
+		Gauge.builder("dlock.store.available", () -> this.lockRegistry.get().isAvailable() ? 1 : 0)
 			.description("Whether the lock store is available")
 			.register(registry);
 		for (LockKind kind : LockKind.values()) {
@@ -83,26 +81,14 @@ public final class LockMetrics implements ApplicationListener<LockEvent>, Ordere
 
 	private void bindPermitGauges(@Nullable String method, MeterRegistry registry) {
 		String name = (method != null) ? method : "programmatic";
-		Gauge.builder("dlock.permit.active", () -> inspect((locks) -> locks.countPermits(method)))
+		Gauge.builder("dlock.permit.active", () -> this.lockRegistry.get().countPermits(method))
 			.description("Number of permits that are in use on this instance")
 			.tag("name", name)
 			.register(registry);
-		Gauge.builder("dlock.permit.waiters", () -> inspect((locks) -> locks.countPermitWaiters(method)))
+		Gauge.builder("dlock.permit.waiters", () -> this.lockRegistry.get().countPermitWaiters(method))
 			.description("Number of callers that are waiting for a permit on this instance")
 			.tag("name", name)
 			.register(registry);
-	}
-
-	private double inspect(ToLongFunction<InspectableRegistry> query) {
-		return (this.lockRegistry.get() instanceof InspectableRegistry locks) ? query.applyAsLong(locks) : Double.NaN;
-	}
-
-	private boolean isStoreAvailable() {
-		if (this.lockRegistry.get() instanceof InspectableRegistry registry) {
-			return registry.isAvailable();
-		}
-		// A custom registry does not report outages.
-		return true;
 	}
 
 	private void bindEventMeters(LockKind kind, MeterRegistry registry) {
@@ -140,7 +126,8 @@ public final class LockMetrics implements ApplicationListener<LockEvent>, Ordere
 		for (MeterRegistry registry : this.meterRegistries) {
 			recordEvent(event, registry);
 		}
-		if (event.getKind() == LockKind.SEMAPHORE && event.getSource() instanceof InspectableRegistry locks) {
+		// Unlike a bean lookup, the source is also available while the context closes.
+		if (event.getKind() == LockKind.SEMAPHORE && event.getSource() instanceof InternalRegistry locks) {
 			for (String method : locks.permitMethods()) {
 				if (this.permitMethods.add(method)) {
 					this.meterRegistries.forEach((registry) -> bindPermitGauges(method, registry));

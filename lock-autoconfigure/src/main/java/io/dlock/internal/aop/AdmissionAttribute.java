@@ -1,7 +1,7 @@
 package io.dlock.internal.aop;
 
-import io.dlock.LockRegistry;
 import io.dlock.internal.core.AdmissionRequest;
+import io.dlock.internal.core.InternalRegistry;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 public interface AdmissionAttribute extends LockAttribute {
 
 	/** Returns what a call with the given arguments has to acquire. */
-	AdmissionRequest createRequest(LockRegistry registry, @Nullable Object[] arguments);
+	AdmissionRequest createRequest(InternalRegistry registry, @Nullable Object[] arguments);
 
 	/** Returns the name under which the calls are observed. */
 	String observationName();

@@ -4,12 +4,12 @@ import java.lang.annotation.Annotation;
 import java.util.function.Supplier;
 
 import io.dlock.LockInterruptedException;
-import io.dlock.LockRegistry;
 import io.dlock.annotation.WithLock;
 import io.dlock.annotation.WithPermit;
 import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.AdmissionRequest;
 import io.dlock.internal.core.CallContext;
+import io.dlock.internal.core.InternalRegistry;
 import io.micrometer.observation.ObservationRegistry;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -28,14 +28,14 @@ public final class AdmissionInterceptor implements LockInterceptor {
 
 	private final LockAttributeSource attributeSource;
 
-	private final Supplier<LockRegistry> registry;
+	private final Supplier<InternalRegistry> registry;
 
 	private final Supplier<ObservationRegistry> observationRegistry;
 
 	private final Supplier<ReactiveAdvice> reactiveAdvice;
 
 	AdmissionInterceptor(Class<? extends Annotation> annotationType, LockAttributeSource attributeSource,
-			Supplier<LockRegistry> registry, Supplier<ObservationRegistry> observationRegistry,
+			Supplier<InternalRegistry> registry, Supplier<ObservationRegistry> observationRegistry,
 			Supplier<ReactiveAdvice> reactiveAdvice) {
 		this.pointcut = new AnnotationMatchingPointcut(null, annotationType, true);
 		this.attributeSource = attributeSource;

@@ -7,9 +7,9 @@ import java.util.stream.Stream;
 
 import io.dlock.DistributedLock;
 import io.dlock.LockOptions;
-import io.dlock.LockRegistry;
 import io.dlock.annotation.WithLock;
 import io.dlock.internal.core.AdmissionRequest;
+import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.core.LockRequest;
 import org.jspecify.annotations.Nullable;
 
@@ -28,15 +28,14 @@ record WithLockAttribute(Method method, String name, List<KeyTemplate> keys, boo
 
 	/** Sorts the keys to prevent deadlocks. */
 	@Override
-	public AdmissionRequest createRequest(LockRegistry registry, @Nullable Object[] arguments) {
+	public AdmissionRequest createRequest(InternalRegistry registry, @Nullable Object[] arguments) {
 		Stream<String> resolved = this.keys.stream().map((key) -> key.evaluate(arguments)).distinct().sorted();
 		return new LockRequest(resolved.map((key) -> obtainLock(key, registry)).toList(), this.waitTimeout);
 	}
 
-	@Override
-	public DistributedLock obtainLock(String key, LockRegistry registry) {
+	private DistributedLock obtainLock(String key, InternalRegistry registry) {
 		return this.shared ? registry.obtainReadWriteLock(key, this.lockOptions).readLock()
-				: AdmissionAttribute.super.obtainLock(key, registry);
+				: registry.obtain(key, this.lockOptions);
 	}
 
 	@Override

@@ -4,7 +4,6 @@ import java.lang.reflect.Method;
 import java.time.Duration;
 
 import io.dlock.LockOptions;
-import io.dlock.LockRegistry;
 import io.dlock.annotation.WithPermit;
 import io.dlock.internal.core.AdmissionRequest;
 import io.dlock.internal.core.InternalRegistry;
@@ -24,9 +23,8 @@ record WithPermitAttribute(Method method, String name, KeyTemplate key, int perm
 		LockOptions lockOptions) implements AdmissionAttribute {
 
 	@Override
-	public AdmissionRequest createRequest(LockRegistry registry, @Nullable Object[] arguments) {
-		return ((InternalRegistry) registry)
-			.obtainSemaphore(this.key.evaluate(arguments), this.permits, this.lockOptions, this.name)
+	public AdmissionRequest createRequest(InternalRegistry registry, @Nullable Object[] arguments) {
+		return registry.obtainSemaphore(this.key.evaluate(arguments), this.permits, this.lockOptions, this.name)
 			.request(this.waitTimeout);
 	}
 

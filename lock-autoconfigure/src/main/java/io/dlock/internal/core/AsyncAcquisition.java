@@ -58,7 +58,10 @@ final class AsyncAcquisition {
 		this.result.whenComplete((leases, failure) -> attempt.cancel(false));
 		attempt.whenComplete((lease, failure) -> {
 			if (failure == null && lease.isPresent()) {
-				LeaseControl.of(lease.get()).detachFromThread();
+				// ReactiveLocks accepts any DistributedLock, such as a decorated one.
+				if (lease.get() instanceof LeaseControl control) {
+					control.detachFromThread();
+				}
 				acquireNext(Stream.concat(acquired.stream(), lease.stream()).toList());
 				return;
 			}

@@ -9,9 +9,9 @@ import io.dlock.internal.store.LockStore.Metadata;
  */
 public interface LeaseControl {
 
-	/** Returns the control of a lease, which has no effect for a custom registry. */
+	/** Returns the control of a lease that dlock's own registry has granted. */
 	static LeaseControl of(Lease lease) {
-		return (lease instanceof LeaseControl control) ? control : NoOpLeaseControl.INSTANCE;
+		return (LeaseControl) lease;
 	}
 
 	/**

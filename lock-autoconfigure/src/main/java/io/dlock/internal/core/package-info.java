@@ -80,8 +80,8 @@
  * not affect its validity and changes through its own methods. Code outside this package
  * sees a lease as a {@link io.dlock.Lease}, a {@link LeaseControl} (annotated methods,
  * jobs and workers) or a {@link TransactionalLease} (transactions), and the registry as
- * an {@link InternalRegistry} or an {@link InspectableRegistry}. Only the code that
- * creates, starts or verifies the registry refers to {@link DefaultLockRegistry}.
+ * an {@link InternalRegistry}. Only the code that creates, starts or verifies the
+ * registry refers to {@link DefaultLockRegistry}.
  */
 @NullMarked
 package io.dlock.internal.core;

@@ -17,9 +17,8 @@ import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockListeningEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
-import io.dlock.internal.core.InspectableRegistry;
 import io.dlock.internal.lifecycle.ApplicationBeans;
-import io.dlock.internal.lifecycle.RegistryLifecycle;
+import io.dlock.internal.lifecycle.LockEngine;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -92,7 +91,7 @@ public final class StartupHints {
 
 	/** A child that shares this context's registry has no events or elections. */
 	private void reportChildContext(ConfigurableApplicationContext child) {
-		if (child.getBeanNamesForType(LockRegistry.class, false, false).length > 0) {
+		if (child.getBeanNamesForType(LockEngine.class, false, false).length > 0) {
 			return;
 		}
 		if (hasLockEventListener(child)) {
@@ -129,11 +128,11 @@ public final class StartupHints {
 
 	@EventListener
 	void onReady(ApplicationReadyEvent event) {
-		if (event.getApplicationContext() != this.context || !(RegistryLifecycle
-			.unwrap(this.context.getBean(LockRegistry.class)) instanceof InspectableRegistry registry)) {
+		if (event.getApplicationContext() != this.context) {
 			return;
 		}
-		boolean candidate = registry.hasLeaderships() || !this.electionKeys.isEmpty();
+		boolean candidate = this.context.getBean(LockEngine.class).registry().hasLeaderships()
+				|| !this.electionKeys.isEmpty();
 		if (!candidate && hasLockEventListener(this.context) && !appearsToUseLocks()) {
 			logger
 				.info("The application listens for lock events, but nothing appears to acquire a lock, so none will be published."

@@ -12,7 +12,6 @@ import java.util.stream.Collectors;
 import io.dlock.Lease;
 import io.dlock.LockHolder;
 import io.dlock.LockKind;
-import io.dlock.LockRegistry;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.internal.core.InternalRegistry;
@@ -57,7 +56,7 @@ public final class ExecutionClaimer {
 	 * Creates a claimer.
 	 * @param registry supplies the registry, which is not needed until a job is called
 	 */
-	public ExecutionClaimer(Supplier<LockRegistry> registry) {
+	public ExecutionClaimer(Supplier<InternalRegistry> registry) {
 		this.repository = new JobStateRepository(registry);
 	}
 
@@ -71,9 +70,6 @@ public final class ExecutionClaimer {
 	 * @param key the job's lock key for this invocation
 	 */
 	public Claim claim(JobDefinition job, String key, MethodInvocation invocation) {
-		if (!this.repository.isSupported()) {
-			return Claim.DIRECT;
-		}
 		TaskFiring scheduled = TaskFiring.find(invocation);
 		if (scheduled == null) {
 			this.directCallLogger.logIfSuspicious(job);

@@ -9,7 +9,6 @@ import java.util.function.Supplier;
 import io.dlock.DistributedLock;
 import io.dlock.LockKind;
 import io.dlock.LockOptions;
-import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.internal.aop.KeyTemplate;
 import io.dlock.internal.aop.LockAttribute;
@@ -75,13 +74,8 @@ public record JobDefinition(Supplier<Object> bean, Method method, String id, Sup
 		}
 	}
 
-	/** A custom registry supports neither the kind of lock nor a minHold. */
-	@Override
-	public DistributedLock obtainLock(String key, LockRegistry registry) {
-		if (registry instanceof InternalRegistry internal) {
-			return internal.obtain(key, LockKind.JOB, this.lockOptions, this.minHold, null);
-		}
-		return LockAttribute.super.obtainLock(key, registry);
+	DistributedLock obtainLock(String key, InternalRegistry registry) {
+		return registry.obtain(key, LockKind.JOB, this.lockOptions, this.minHold, null);
 	}
 
 	/** Returns the subject of log messages, such as {@code Job 'invoices'}. */

@@ -8,7 +8,6 @@ import java.util.stream.Stream;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
-import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.internal.aop.LockAttributeSource;
 import io.dlock.internal.aop.LockInterceptor;
@@ -17,6 +16,7 @@ import io.dlock.internal.aop.ReactiveMethods;
 import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.DefaultLeaseGroup;
+import io.dlock.internal.core.InternalRegistry;
 import io.micrometer.observation.ObservationRegistry;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -40,7 +40,7 @@ public final class JobInterceptor implements LockInterceptor {
 
 	private final LockAttributeSource attributeSource;
 
-	private final Supplier<LockRegistry> registry;
+	private final Supplier<InternalRegistry> registry;
 
 	private final ExecutionClaimer claimer;
 
@@ -51,7 +51,7 @@ public final class JobInterceptor implements LockInterceptor {
 	private final ExecutionLogger executionLogger = new ExecutionLogger();
 
 	/** Creates the interceptor. The suppliers are not used before the first call. */
-	public JobInterceptor(LockAttributeSource attributeSource, Supplier<LockRegistry> registry,
+	public JobInterceptor(LockAttributeSource attributeSource, Supplier<InternalRegistry> registry,
 			ExecutionClaimer claimer, Supplier<ObservationRegistry> observationRegistry,
 			Supplier<ReactiveJobAdvice> reactiveAdvice) {
 		this.reactiveAdvice = reactiveAdvice;

@@ -218,9 +218,6 @@ public final class JobOperations {
 
 	/** Returns the jobs that a scheduler can call, which are those without parameters. */
 	Stream<JobDefinition> schedulableJobs() {
-		if (!this.repository.isSupported()) {
-			return Stream.empty();
-		}
 		return this.jobs.all().stream().filter((job) -> !job.hasParameters());
 	}
 

@@ -12,7 +12,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-import io.dlock.LockRegistry;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.JobExecution.State;
 import io.dlock.internal.store.LockStore.LockStatus;
@@ -33,7 +32,7 @@ final class JobStateRepository {
 
 	private static final Logger logger = LoggerFactory.getLogger(JobStateRepository.class);
 
-	private final Supplier<LockRegistry> registry;
+	private final Supplier<InternalRegistry> registry;
 
 	/** The history that was last read or written, by job id. */
 	private final Map<String, JobHistory> histories = new ConcurrentHashMap<>();
@@ -52,17 +51,12 @@ final class JobStateRepository {
 	/** How many scheduled times were skipped during local executions, by job name. */
 	private final Map<String, Integer> skippedCounts = new ConcurrentHashMap<>();
 
-	JobStateRepository(Supplier<LockRegistry> registry) {
+	JobStateRepository(Supplier<InternalRegistry> registry) {
 		this.registry = registry;
 	}
 
-	/** Returns whether the registry supports metadata, which a custom one does not. */
-	boolean isSupported() {
-		return this.registry.get() instanceof InternalRegistry;
-	}
-
 	InternalRegistry registry() {
-		return (InternalRegistry) this.registry.get();
+		return this.registry.get();
 	}
 
 	static String requireKey(JobDefinition job) {

@@ -18,7 +18,7 @@ public record RegistryDependencyPostProcessor(ConfigurableBeanFactory beanFactor
 	public Object postProcessAfterInitialization(Object bean, String beanName) {
 		if (ApplicationBeans.hasMethodAnnotatedWith(bean, WithLock.class.getName(), WithPermit.class.getName(),
 				SingletonJob.class.getName(), ApplicationBeans.SCHEDULER_LOCK)) {
-			this.beanFactory.registerDependentBean(RegistryLifecycle.REGISTRY, beanName);
+			this.beanFactory.registerDependentBean(LockEngine.BEAN_NAME, beanName);
 		}
 		return bean;
 	}

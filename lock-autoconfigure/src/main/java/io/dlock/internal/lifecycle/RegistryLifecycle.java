@@ -4,15 +4,12 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.function.Supplier;
 
-import io.dlock.LockRegistry;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.InstanceStatus;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.beans.factory.BeanCreationNotAllowedException;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -29,14 +26,14 @@ import org.springframework.context.event.EventListener;
  * <li>When the context closes, {@link #stop()} runs after web servers, schedulers and
  * executors have stopped. It gives work that Spring does not track, such as that on
  * virtual threads, one more shutdown phase to finish.</li>
- * <li>{@link #destroy()} is the destruction callback of the registry's bean, so Spring
+ * <li>{@link #destroy()} is the destruction callback of the {@link LockEngine}, so Spring
  * invokes it after destroying the beans that depend on the registry.</li>
  * </ol>
  * When the context is only paused, {@link #stop()} stops the registry immediately.
  */
 public final class RegistryLifecycle implements SmartLifecycle {
 
-	/** The name of the registry's bean. */
+	/** The name of the bean that applications inject. */
 	public static final String REGISTRY = "dlockRegistry";
 
 	private static final Logger logger = LoggerFactory.getLogger(RegistryLifecycle.class);
@@ -71,34 +68,17 @@ public final class RegistryLifecycle implements SmartLifecycle {
 		this.storeTimeout = commandTimeout.plusSeconds(1);
 	}
 
-	/** Returns the registry behind any AOP proxies. */
-	public static LockRegistry unwrap(LockRegistry registry) {
-		return (AopProxyUtils.getSingletonTarget(registry) instanceof LockRegistry target) ? unwrap(target) : registry;
-	}
-
-	/** Returns dlock's own registry, or {@code null} if it has been replaced. */
-	public static @Nullable DefaultLockRegistry findDefault(ObjectProvider<LockRegistry> registry) {
-		return (unwrap(registry.getObject()) instanceof DefaultLockRegistry found) ? found : null;
-	}
-
 	/** Creates the lifecycle bean if necessary, and opens its registry. */
 	public static void openOnDemand(ObjectProvider<RegistryLifecycle> lifecycle,
 			ConfigurableApplicationContext context) {
 		try {
 			if (context.isActive()) {
-				requireLifecycle(lifecycle).openOnDemand();
+				lifecycle.getObject().openOnDemand();
 			}
 		}
 		catch (BeanCreationNotAllowedException ex) {
 			// Startup has failed, so the registry stays closed and rejects callers.
 		}
-	}
-
-	private static RegistryLifecycle requireLifecycle(ObjectProvider<RegistryLifecycle> lifecycle) {
-		return lifecycle.getIfAvailable(() -> {
-			throw new IllegalStateException("dlock cannot start its LockRegistry because the bean has been wrapped or"
-					+ " replaced. Exclude the registry from the BeanPostProcessor that wraps it. To observe locks, listen for lock events");
-		});
 	}
 
 	/** Opens the registry for an initialization or destruction callback. */

@@ -5,11 +5,9 @@ import java.util.Optional;
 import io.dlock.Lease;
 import io.dlock.LockKind;
 import io.dlock.LockOptions;
-import io.dlock.LockRegistry;
 import io.dlock.LossReason;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.core.LeaseControl;
-import io.dlock.internal.lifecycle.RegistryLifecycle;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -21,15 +19,15 @@ import net.javacrumbs.shedlock.core.SimpleLock;
  */
 public class DlockLockProvider implements LockProvider {
 
-	private final LockRegistry locks;
+	private final InternalRegistry locks;
 
-	public DlockLockProvider(LockRegistry locks) {
+	public DlockLockProvider(InternalRegistry locks) {
 		this.locks = locks;
 	}
 
 	@Override
 	public Optional<SimpleLock> lock(LockConfiguration lock) {
-		return registry(this.locks)
+		return this.locks
 			.obtain(lock.getName(), LockKind.JOB, LockOptions.defaults().withMaxHold(lock.getLockAtMostFor()),
 					lock.getLockAtLeastFor(), null)
 			.tryAcquire()
@@ -46,14 +44,6 @@ public class DlockLockProvider implements LockProvider {
 			}
 		});
 		return lease::close;
-	}
-
-	private static InternalRegistry registry(LockRegistry locks) {
-		if (RegistryLifecycle.unwrap(locks) instanceof InternalRegistry registry) {
-			return registry;
-		}
-		throw new IllegalStateException("ShedLock requires dlock's own LockRegistry, but that bean has been replaced."
-				+ " In a test, set dlock.store=memory instead of mocking the registry");
 	}
 
 }

@@ -5,7 +5,6 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
-import io.dlock.LockRegistry;
 import io.dlock.internal.lifecycle.RegistryLifecycle;
 import io.dlock.internal.worker.WorkerSupervisor;
 
@@ -14,8 +13,7 @@ import org.springframework.beans.factory.ObjectProvider;
 /**
  * Resets the in-memory locks of a context between tests. Workers and the registry are
  * stopped and started in the same order as when the application restarts. Unlike
- * {@link InMemoryLocks#reset()}, this also restarts a registry that a test has replaced
- * with a spy, and rejoins the configured leader elections.
+ * {@link InMemoryLocks#reset()}, this also rejoins the configured leader elections.
  */
 public final class ContextLocksResetter {
 
@@ -26,17 +24,14 @@ public final class ContextLocksResetter {
 
 	private final ObjectProvider<RegistryLifecycle> lifecycle;
 
-	private final ObjectProvider<LockRegistry> registry;
-
 	private final WorkerSupervisor workers;
 
 	private final List<String> electionKeys;
 
 	public ContextLocksResetter(InMemoryLocks locks, ObjectProvider<RegistryLifecycle> lifecycle,
-			ObjectProvider<LockRegistry> registry, WorkerSupervisor workers, List<String> electionKeys) {
+			WorkerSupervisor workers, List<String> electionKeys) {
 		this.locks = locks;
 		this.lifecycle = lifecycle;
-		this.registry = registry;
 		this.workers = workers;
 		this.electionKeys = electionKeys;
 	}
@@ -46,7 +41,7 @@ public final class ContextLocksResetter {
 		this.lifecycle.ifAvailable(RegistryLifecycle::stop);
 		this.locks.reset();
 		this.lifecycle.ifAvailable(RegistryLifecycle::start);
-		this.electionKeys.forEach(this.registry.getObject()::joinElection);
+		this.electionKeys.forEach(this.locks.registry()::joinElection);
 		this.workers.start();
 	}
 

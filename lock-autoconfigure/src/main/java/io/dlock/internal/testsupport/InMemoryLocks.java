@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.function.Consumer;
 
 import io.dlock.Lease;
-import io.dlock.LockRegistry;
 import io.dlock.LockedRunnable;
 import io.dlock.event.LockEvent;
 import io.dlock.internal.core.CallContext;
@@ -52,7 +51,7 @@ public final class InMemoryLocks implements AutoCloseable {
 		this.registry = new DefaultLockRegistry(this.store, settings, listeners, () -> this.timer);
 	}
 
-	public LockRegistry registry() {
+	public DefaultLockRegistry registry() {
 		return this.registry;
 	}
 

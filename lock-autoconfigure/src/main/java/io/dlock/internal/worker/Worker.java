@@ -9,12 +9,12 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 import io.dlock.Lease;
-import io.dlock.LockRegistry;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.internal.aop.LockedInvocation;
 import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.DefaultLeaseGroup;
+import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.core.LeaseControl;
 import io.dlock.internal.job.JobExecution;
 import io.dlock.internal.job.JobExecution.State;
@@ -50,7 +50,7 @@ final class Worker {
 
 	private final WorkerDefinition definition;
 
-	private final Supplier<LockRegistry> registry;
+	private final Supplier<InternalRegistry> registry;
 
 	/** Whether the supervisor is running. The thread ends when it no longer is. */
 	private final BooleanSupplier enabled;
@@ -66,7 +66,7 @@ final class Worker {
 	/** The current invocation, or {@code null} while the lock is not held. */
 	private volatile @Nullable LockedInvocation invocation;
 
-	Worker(String key, WorkerDefinition definition, Supplier<LockRegistry> registry, BooleanSupplier enabled) {
+	Worker(String key, WorkerDefinition definition, Supplier<InternalRegistry> registry, BooleanSupplier enabled) {
 		this.key = key;
 		this.definition = definition;
 		this.registry = registry;

@@ -7,7 +7,6 @@ import java.util.function.Supplier;
 import io.dlock.DistributedLock;
 import io.dlock.LockKind;
 import io.dlock.LockOptions;
-import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.internal.aop.KeyTemplate;
 import io.dlock.internal.aop.LockAttribute;
@@ -32,18 +31,8 @@ record WorkerDefinition(Supplier<Object> bean, Method method, Supplier<String> d
 		return this.displayName.get();
 	}
 
-	@Override
-	public LockOptions lockOptions() {
-		return LockOptions.defaults();
-	}
-
-	/** A custom registry does not support the kind of lock. */
-	@Override
-	public DistributedLock obtainLock(String key, LockRegistry registry) {
-		if (registry instanceof InternalRegistry internal) {
-			return internal.obtain(key, LockKind.LEADERSHIP, lockOptions(), Duration.ZERO, null);
-		}
-		return LockAttribute.super.obtainLock(key, registry);
+	DistributedLock obtainLock(String key, InternalRegistry registry) {
+		return registry.obtain(key, LockKind.LEADERSHIP, LockOptions.defaults(), Duration.ZERO, null);
 	}
 
 	/** Invokes the method without arguments through the bean's proxy. */

@@ -11,14 +11,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 import io.dlock.LockHolder;
-import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.internal.aop.IgnoredAnnotationValidator;
 import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.aop.LockAttributeSource;
 import io.dlock.internal.aop.LockedMethodValidator;
 import io.dlock.internal.aop.TargetBean;
-import io.dlock.internal.core.InspectableRegistry;
+import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.JobExecution;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -49,7 +48,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 
 	private final LockAttributeSource attributeSource;
 
-	private final Supplier<LockRegistry> registry;
+	private final Supplier<InternalRegistry> registry;
 
 	/**
 	 * The workers, sorted by key. They are found on first use, because meter binders may
@@ -62,7 +61,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 	private volatile boolean running;
 
 	public WorkerSupervisor(ApplicationContext context, WorkerBeanCollector collector,
-			LockAttributeSource attributeSource, Supplier<LockRegistry> registry) {
+			LockAttributeSource attributeSource, Supplier<InternalRegistry> registry) {
 		this.context = context;
 		this.registry = registry;
 		this.collector = collector;
@@ -150,12 +149,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 	 * Starts the workers. Until this method is called, {@link #start()} has no effect.
 	 */
 	public void onApplicationReady() {
-		boolean mockRegistry = this.registry.get().instanceId() == null;
-		if (mockRegistry && !this.workers.obtain().isEmpty()) {
-			logger.warn("Workers {} will not run because the LockRegistry bean is a mock. To run them in a test, remove"
-					+ " the mock and set dlock.store=memory", activeByName().keySet());
-		}
-		this.ready = !mockRegistry;
+		this.ready = true;
 		start();
 	}
 
@@ -196,7 +190,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 	}
 
 	/** Reads the cluster-wide status of all workers from the store. */
-	public List<WorkerReport> describe(InspectableRegistry registry) {
+	public List<WorkerReport> describe(InternalRegistry registry) {
 		// Send all requests before waiting for the first response.
 		List<CompletableFuture<WorkerReport>> reports = this.workers.obtain()
 			.stream()
@@ -205,7 +199,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 		return reports.stream().map(CompletableFuture::join).toList();
 	}
 
-	private static CompletableFuture<WorkerReport> describeAsync(Worker worker, InspectableRegistry registry) {
+	private static CompletableFuture<WorkerReport> describeAsync(Worker worker, InternalRegistry registry) {
 		String name = worker.definition().name();
 		return registry.describeAsync(worker.key())
 			.thenApply((lock) -> new WorkerReport(name, worker.key(), lock.holder(),

@@ -10,13 +10,13 @@ import io.dlock.FailureReason;
 import io.dlock.Lease;
 import io.dlock.LockKind;
 import io.dlock.LockOptions;
-import io.dlock.LockRegistry;
 import io.dlock.LossReason;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockListeningEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
+import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.core.PermitLeases;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.micrometer.core.instrument.Counter;
@@ -39,7 +39,7 @@ class LockMetricsTests {
 
 	private final SimpleMeterRegistry meters = new SimpleMeterRegistry();
 
-	private final LockRegistry registry = mock(LockRegistry.class);
+	private final InternalRegistry registry = mock();
 
 	private final LockMetrics metrics = new LockMetrics(() -> this.registry);
 
@@ -68,7 +68,7 @@ class LockMetricsTests {
 	@ValueSource(strings = { "semaphore", "read_lock" })
 	void eachSharedLeaseIsRecordedUnderItsKind(String kind) throws Exception {
 		MeterRegistry meters = new SimpleMeterRegistry();
-		AtomicReference<LockRegistry> registry = new AtomicReference<>();
+		AtomicReference<InternalRegistry> registry = new AtomicReference<>();
 		LockMetrics metrics = new LockMetrics(registry::get);
 		metrics.bindTo(meters);
 		try (InMemoryLocks locks = new InMemoryLocks(metrics::onApplicationEvent)) {

@@ -7,9 +7,9 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 
-import io.dlock.LockRegistry;
 import io.dlock.event.LockEvent;
 import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.Claim;
 import io.dlock.internal.job.ExecutionClaimer;
 import io.dlock.internal.job.JobAnnotationParser;
@@ -102,7 +102,7 @@ public final class AopTestContext {
 		this.beans.getEnvironment().getPropertySources().addFirst(new MapPropertySource(name, Map.of(name, value)));
 	}
 
-	private LockRegistry registry() {
+	private InternalRegistry registry() {
 		this.registryUsed = true;
 		return this.locks.registry();
 	}
@@ -133,7 +133,7 @@ public final class AopTestContext {
 
 	/** Stops the registry as a graceful shutdown does, and then restarts it. */
 	public void stop() {
-		DefaultLockRegistry registry = (DefaultLockRegistry) this.locks.registry();
+		DefaultLockRegistry registry = this.locks.registry();
 		registry.stop(this.gracePeriod, this.stopTimeout);
 		registry.start();
 	}

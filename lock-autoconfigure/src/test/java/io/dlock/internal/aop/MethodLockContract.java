@@ -270,7 +270,7 @@ public abstract class MethodLockContract {
 	 */
 	protected void awaitWaiters(String key, int count) {
 		assertThat(this.context.isHeld(key) || count == 0).as("'%s' is held", key).isTrue();
-		DefaultLockRegistry registry = (DefaultLockRegistry) this.context.locks.registry();
+		DefaultLockRegistry registry = this.context.locks.registry();
 		Awaitility.await()
 			.until(() -> registry.describe(10)
 				.awaited()

@@ -20,7 +20,6 @@ import io.dlock.annotation.WithLock;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.aop.MethodLockContract.BlockingWork;
 import io.dlock.internal.aop.ResultType.Methods;
-import io.dlock.internal.core.DefaultLockRegistry;
 import org.assertj.core.api.Assertions;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
@@ -158,7 +157,7 @@ class WithLockTests extends MethodLockContract {
 		Lease holder = this.context.locks.registry().obtain("work").tryAcquire().orElseThrow();
 		CompletableFuture<String> result = resultType.callAsync(this.methods, Assertions::fail);
 		awaitWaiters("work", 1);
-		((DefaultLockRegistry) this.context.locks.registry()).stop(Duration.ZERO, Duration.ofSeconds(1));
+		this.context.locks.registry().stop(Duration.ZERO, Duration.ofSeconds(1));
 		assertThat(result).failsWithin(TIMEOUT)
 			.withThrowableThat()
 			.withCauseInstanceOf(LockRegistryClosedException.class);

@@ -127,7 +127,7 @@ class ReactiveJobTests {
 		start(YearlyJob.class);
 		this.jobs.start("job", "operator");
 		await().until(() -> this.work.attempts.size() == 1);
-		DefaultLockRegistry registry = (DefaultLockRegistry) this.context.getBean(InMemoryLocks.class).registry();
+		DefaultLockRegistry registry = this.context.getBean(InMemoryLocks.class).registry();
 		Thread shutdown = new Thread(this.context::close);
 		shutdown.start();
 		await().until(() -> registry.isStopping() && shutdown.getState() == Thread.State.TIMED_WAITING);

@@ -19,7 +19,6 @@ import io.dlock.LossReason;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.context.CurrentJob;
 import io.dlock.context.CurrentLock;
-import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.RegistrySettings;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -112,7 +111,7 @@ class InMemoryLocksTests {
 	void lockWhenStoreIsUnavailableFailsImmediately() {
 		Duration day = Duration.ofDays(1);
 		try (InMemoryLocks slow = new InMemoryLocks(new RegistrySettings("slow", day, day), List.of())) {
-			((DefaultLockRegistry) slow.registry()).start();
+			slow.registry().start();
 			slow.setAvailable(false);
 			DistributedLock unavailable = slow.registry().obtain("a");
 			assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(unavailable::lock);

@@ -199,7 +199,7 @@ class LostLockTests {
 		JdbcTransactionManager manager = new JdbcTransactionManager(this.jdbc.getDataSource());
 		manager.addListener(failing);
 		try (InMemoryLocks separateLocks = new InMemoryLocks()) {
-			((DefaultLockRegistry) separateLocks.registry()).setTransactionBinding(failing);
+			separateLocks.registry().setTransactionBinding(failing);
 			LeaseGroup group = separateLocks.registry().acquireAll(Duration.ofSeconds(1), "a", "b", "c");
 			assertThat(catchThrowable(
 					() -> new TransactionTemplate(manager).executeWithoutResult((status) -> group.close())))

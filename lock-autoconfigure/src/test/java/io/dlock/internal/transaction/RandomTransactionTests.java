@@ -51,7 +51,7 @@ class RandomTransactionTests {
 	@AutoClose
 	private final InMemoryLocks testLocks = new InMemoryLocks();
 
-	private final DefaultLockRegistry locks = (DefaultLockRegistry) this.testLocks.registry();
+	private final DefaultLockRegistry locks = this.testLocks.registry();
 
 	@AutoClose("shutdown")
 	private final EmbeddedDatabase database = new EmbeddedDatabaseBuilder().setType(EmbeddedDatabaseType.H2)

@@ -10,13 +10,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 
 import io.dlock.Lease;
-import io.dlock.LockRegistry;
 import io.dlock.StaleLockException;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.aop.AopTestContext;
 import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.JobExecution;
 import io.dlock.internal.job.JobExecution.State;
 import io.dlock.internal.testsupport.InMemoryLocks;
@@ -336,14 +336,13 @@ class SingletonWorkerTests {
 
 	@Test
 	void acquisitionIsRetriedAfterOutOfMemoryError(CapturedOutput output) {
-		LockRegistry registry = mock();
+		InternalRegistry registry = mock();
 		given(registry.instanceId()).willReturn("one");
 		try (InMemoryLocks locks = new InMemoryLocks();
 				AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext()) {
-			given(registry.obtain(eq("imports"), any()))
+			given(registry.obtain(eq("imports"), any(), any(), any(), any()))
 				.willThrow(new OutOfMemoryError("unable to create native thread"))
 				.willReturn(locks.registry().obtain("imports"));
-			context.registerBean(LockRegistry.class, () -> registry);
 			context.registerBean(Imports.class, () -> new Imports(this.work));
 			context.registerBean(WorkerBeanCollector.class);
 			context.registerBean(WorkerSupervisor.class,
