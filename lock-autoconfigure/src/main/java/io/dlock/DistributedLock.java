@@ -168,10 +168,13 @@ public interface DistributedLock extends Lock {
 	 * Call this method unconditionally. A lost hold that is never ended makes the
 	 * thread's later acquisitions of this lock, and all of its commits, fail. dlock
 	 * discards such a hold only at the end of the callback or annotated method in which
-	 * it was taken.
+	 * it was taken. Because this method can throw an exception, give each call its own
+	 * {@code finally} block.
 	 * @throws IllegalMonitorStateException if the current thread has no such hold
-	 * @throws LockLostException if the lock has been lost, unless a
-	 * {@link StaleLockException} has already reported the loss. The hold ends regardless.
+	 * @throws LockLostException if the lock has been lost. The hold ends nevertheless.
+	 * The exception is omitted if a {@link StaleLockException} has already reported the
+	 * loss, or if the thread has since locked the other mode, as in a downgrade, whose
+	 * {@code unlock()} then reports it.
 	 */
 	@Override
 	void unlock();

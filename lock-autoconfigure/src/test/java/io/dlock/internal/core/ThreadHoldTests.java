@@ -49,6 +49,17 @@ class ThreadHoldTests extends TwoInstancesTestSupport {
 	}
 
 	@Test
+	void lossDuringDowngradeIsReportedByUnlockOfReadLock() {
+		this.lock.lock();
+		readLock().lock();
+		lose(this.lock);
+		this.lock.unlock();
+		assertNotLocked(this.lock);
+		assertThatExceptionOfType(LockLostException.class).isThrownBy(readLock()::unlock);
+		assertThat(isFreeElsewhere()).isTrue();
+	}
+
+	@Test
 	void unlockDoesNotEndHoldOfCallback() throws InterruptedException {
 		Runnable unlock = () -> {
 			assertNotLocked(this.lock);
