@@ -60,6 +60,12 @@ class ApplicationCodeFailureTests {
 		assertThat(this.work.mono().block()).isEqualTo("done");
 	}
 
+	@Test
+	void futureThatRejectsCallbacksReleasesLock() {
+		assertThat(catchThrowable(this.work::brokenFuture)).hasMessage(FAILURE);
+		assertThat(this.context.isHeld("work")).isFalse();
+	}
+
 	enum Culprit {
 
 		BEAN_LOOKUP, PREDICATE, CONVENTION, HANDLER_SELECTION, HANDLER_ON_START, HANDLER_ON_SCOPE_OPENED,
@@ -126,6 +132,16 @@ class ApplicationCodeFailureTests {
 		@WithLock("work")
 		CompletableFuture<String> future() {
 			return CompletableFuture.completedFuture("done");
+		}
+
+		@WithLock("work")
+		CompletableFuture<String> brokenFuture() {
+			return new CompletableFuture<>() {
+				@Override
+				public <U> CompletableFuture<U> newIncompleteFuture() {
+					throw new IllegalStateException(FAILURE);
+				}
+			};
 		}
 
 		@WithLock("work")
