@@ -50,7 +50,7 @@ public @interface WithPermit {
 	/**
 	 * The key of the semaphore. It may contain <code>#{…}</code> SpEL expressions, as
 	 * described for {@link WithLock#key()}. Defaults to a key derived from the
-	 * application, bean and method names.
+	 * application, bean and method names, followed by {@code :permits}.
 	 * @return the key of the semaphore
 	 */
 	String key() default "";

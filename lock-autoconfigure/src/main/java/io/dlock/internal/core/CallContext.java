@@ -72,7 +72,8 @@ public final class CallContext {
 		CallContext previous = current.get();
 		current.set(this);
 		try {
-			return work.call();
+			// Locks run their work as a callback when the thread enters them.
+			return (this.permit != null) ? this.permit.handle().lease().threadLeases().runCallback(work) : work.call();
 		}
 		finally {
 			current.set(previous);

@@ -75,7 +75,7 @@ record DefaultPermit(LeaseHandle handle, CompletableFuture<LossReason> stopReque
 	public <T, E extends Exception> T enter(LockedCallable<T, E> work) throws E {
 		throwIfStopped();
 		try (ThreadLeases.Scope scope = this::throwIfStopped) {
-			return this.handle.lease().threadLeases().runCallback(work);
+			return work.call();
 		}
 	}
 

@@ -208,6 +208,17 @@ class WithPermitTests {
 				.withMessageContaining("holds the exclusive lock"));
 	}
 
+	@Test
+	void reactiveWorkDiscardsLostHoldThatWasTakenInside() {
+		Mono<Boolean> strandHold = ReactiveLocks.fromCallable(() -> {
+			this.locks.obtain("order").lock();
+			this.context.locks.expire("order");
+			return true;
+		});
+		Mono<Boolean> nextTask = Mono.fromCallable(() -> this.locks.obtain("order").call(TIMEOUT, () -> true));
+		assertThat(this.model.mono(strandHold.then(nextTask).thenReturn("done")).block()).isEqualTo("done");
+	}
+
 	private void expire() {
 		this.context.locks.expire("model");
 		await().until(() -> this.context.log().contains("lost model"));
