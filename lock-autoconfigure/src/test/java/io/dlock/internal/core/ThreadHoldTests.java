@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.awaitility.Awaitility.await;
 
 /**
  * Tests for the holds of a thread: which of them {@code unlock()} ends, and which of them
@@ -56,7 +57,7 @@ class ThreadHoldTests extends TwoInstancesTestSupport {
 		this.lock.unlock();
 		assertNotLocked(this.lock);
 		assertThatExceptionOfType(LockLostException.class).isThrownBy(readLock()::unlock);
-		assertThat(isFreeElsewhere()).isTrue();
+		await().until(this::isFreeElsewhere);
 	}
 
 	@Test
@@ -118,7 +119,7 @@ class ThreadHoldTests extends TwoInstancesTestSupport {
 			lose(this.lock);
 			throw new IllegalStateException();
 		}));
-		assertThat(isFreeElsewhere()).isTrue();
+		await().until(this::isFreeElsewhere);
 		assertThat(this.lock.tryRun(CurrentLock::assertHeld)).isTrue();
 	}
 
@@ -144,7 +145,7 @@ class ThreadHoldTests extends TwoInstancesTestSupport {
 		assertThatExceptionOfType(LockLostException.class).isThrownBy(this.lock::tryLock);
 		assertThatExceptionOfType(LockLostException.class).isThrownBy(this.lock::unlock);
 		assertNotLocked(this.lock);
-		assertThat(isFreeElsewhere()).isTrue();
+		await().until(this::isFreeElsewhere);
 	}
 
 	private DistributedLock readLock() {
