@@ -61,7 +61,7 @@ final class ServerConnections extends ConnectionSet {
 	}
 
 	private StatefulRedisConnection<String, String> connect(RedisClient client, @Nullable RedisURI uri) {
-		return register((uri != null) ? client.connect(Utf8Codec.INSTANCE, uri) : client.connect(Utf8Codec.INSTANCE));
+		return register((uri != null) ? client.connect(StringCodec.UTF8, uri) : client.connect(StringCodec.UTF8));
 	}
 
 	@Override
