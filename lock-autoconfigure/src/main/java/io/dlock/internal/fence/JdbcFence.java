@@ -1,8 +1,5 @@
 package io.dlock.internal.fence;
 
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.sql.Connection;
 import java.sql.DatabaseMetaData;
 import java.sql.SQLException;
@@ -10,7 +7,6 @@ import java.time.Instant;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
-import java.util.HexFormat;
 import java.util.Map;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
@@ -22,6 +18,7 @@ import io.dlock.LockLostException;
 import io.dlock.LossReason;
 import io.dlock.internal.fence.FenceTable.Outcome;
 import io.dlock.internal.sql.Dialect;
+import io.dlock.internal.sql.RowId;
 import io.dlock.internal.sql.SchemaScript;
 import io.dlock.internal.sql.SqlErrors;
 import org.jspecify.annotations.Nullable;
@@ -108,7 +105,7 @@ public final class JdbcFence {
 	public void readBaseline(Connection connection, Lease lease) throws SQLException {
 		FenceState state = state(lease, database(connection));
 		if (needsBaseline(lease, state)) {
-			recordBaseline(lease, state, this.table.readBaseline(connection, rowId(lease.key())));
+			recordBaseline(lease, state, this.table.readBaseline(connection, RowId.of(lease.key())));
 		}
 	}
 
@@ -156,7 +153,7 @@ public final class JdbcFence {
 		Map<Lease, CompletableFuture<FenceRow>> reads = new HashMap<>();
 		for (Lease lease : leases) {
 			if (needsBaseline(lease, state(lease, STORE_DATABASE))) {
-				reads.put(lease, this.store.readFenceRow(rowId(lease.key())));
+				reads.put(lease, this.store.readFenceRow(RowId.of(lease.key())));
 			}
 		}
 		try {
@@ -238,7 +235,7 @@ public final class JdbcFence {
 	 */
 	public void check(Connection connection, Lease lease) throws SQLException {
 		lease.assertHeld();
-		String id = rowId(lease.key());
+		String id = RowId.of(lease.key());
 		FenceState state = state(lease, database(connection));
 		Outcome outcome = advance(connection, id, lease, state);
 		if (outcome == Outcome.OTHER_HOLDER) {
@@ -302,23 +299,6 @@ public final class JdbcFence {
 	@Override
 	public String toString() {
 		return this.tableName;
-	}
-
-	/**
-	 * Returns the primary key of a lock in the lock and fence tables. It is a hash,
-	 * because databases limit the length of index keys and some compare them
-	 * case-insensitively.
-	 * @param key the key of the lock
-	 * @return the SHA-256 hash of the key in hexadecimal notation
-	 */
-	public static String rowId(String key) {
-		try {
-			return HexFormat.of()
-				.formatHex(MessageDigest.getInstance("SHA-256").digest(key.getBytes(StandardCharsets.UTF_8)));
-		}
-		catch (NoSuchAlgorithmException ex) {
-			throw new IllegalStateException("SHA-256 is not available", ex);
-		}
 	}
 
 	/** The lock store whose database contains the fence table. */

@@ -1,6 +1,6 @@
 /**
- * SQL support that the JDBC store and the fence share: dialects, error codes, the schema
- * scripts and the {@link io.dlock.internal.sql.TableCreator}.
+ * SQL support that the JDBC store and the fence share: dialects, error codes, row IDs,
+ * the schema scripts and the {@link io.dlock.internal.sql.TableCreator}.
  */
 @NullMarked
 package io.dlock.internal.sql;

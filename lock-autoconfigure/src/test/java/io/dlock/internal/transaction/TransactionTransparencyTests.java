@@ -26,7 +26,7 @@ import io.dlock.LockRegistry;
 import io.dlock.StaleLockException;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
-import io.dlock.internal.fence.JdbcFence;
+import io.dlock.internal.sql.RowId;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SchemaScripts;
@@ -819,7 +819,7 @@ class TransactionTransparencyTests {
 
 		/** Leaves the row that the commit of an overlapping holder would leave. */
 		void commitAsOtherHolder(long token) {
-			String id = JdbcFence.rowId(this.key);
+			String id = RowId.of(this.key);
 			if (server.queryForInt("SELECT COUNT(*) FROM dlock_fence WHERE id = '" + id + "'") == 0) {
 				server.execute("INSERT INTO dlock_fence VALUES ('%s', %d, %2$d)".formatted(id, token));
 			}

@@ -16,8 +16,8 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-import io.dlock.internal.fence.JdbcFence;
 import io.dlock.internal.sql.Dialect;
+import io.dlock.internal.sql.RowId;
 import io.dlock.internal.sql.SqlErrors;
 import io.dlock.internal.store.CorruptLockDataException;
 import io.dlock.internal.store.LockStore.LockStatus;
@@ -125,7 +125,7 @@ final class LockTable implements AutoCloseable {
 		if (keys.isEmpty()) {
 			return Map.of();
 		}
-		Map<String, String> ids = keys.stream().collect(Collectors.toMap(JdbcFence::rowId, (key) -> key));
+		Map<String, String> ids = keys.stream().collect(Collectors.toMap(RowId::of, (key) -> key));
 		Map<String, LockRow> found = find("id IN " + placeholders(ids.size()), ids.keySet());
 		Map<String, LockRow> rows = new HashMap<>();
 		ids.forEach((id, key) -> rows.put(key,
