@@ -11,6 +11,8 @@ import io.dlock.internal.aop.BeanIntrospector;
 import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
 import io.dlock.internal.aop.LockAttributeSource;
 import io.dlock.internal.aop.ReactiveMethods;
+import io.dlock.internal.aop.LockInterceptor;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.Advisor;
@@ -77,13 +79,17 @@ public final class JobCatalog implements BeanPostProcessor, Ordered {
 
 	@Override
 	public Object postProcessAfterInitialization(Object bean, String beanName) {
-		if (bean instanceof Advised proxy && JobInterceptor.isAppliedTo(proxy)) {
+		if (bean instanceof Advised proxy && hasLockAdvice(proxy)) {
 			for (Class<?> type : BeanIntrospector.findTypes(bean)) {
 				BeanIntrospector.findMethods(type, ReactiveMethods::isReactive)
 					.forEach((method) -> recordReactiveJob(bean, method));
 			}
 		}
 		return bean;
+	}
+
+	private static boolean hasLockAdvice(Advised proxy) {
+		return Stream.of(proxy.getAdvisors()).anyMatch((advisor) -> advisor.getAdvice() instanceof LockInterceptor);
 	}
 
 	private void recordReactiveJob(Object proxy, Method method) {

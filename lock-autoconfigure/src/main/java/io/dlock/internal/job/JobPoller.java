@@ -26,9 +26,6 @@ import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
  */
 public final class JobPoller implements AutoCloseable {
 
-	/** The delay between two polls. */
-	static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
-
 	private static final Logger logger = LoggerFactory.getLogger(JobPoller.class);
 
 	private final JobOperations operations;
@@ -77,8 +74,8 @@ public final class JobPoller implements AutoCloseable {
 		logUnprotectedMethods();
 		logUnscheduledJobs();
 		if (this.operations.isSchedulingEnabled() && !jobNames().isEmpty()) {
-			ScheduledFuture<?> unused = this.executor.scheduleWithFixedDelay(this::poll, 0, POLL_INTERVAL.toMillis(),
-					TimeUnit.MILLISECONDS);
+			ScheduledFuture<?> unused = this.executor.scheduleWithFixedDelay(this::poll, 0,
+					JobTask.POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
 		}
 	}
 

@@ -38,11 +38,14 @@ import org.springframework.scheduling.support.ScheduledMethodRunnable;
  */
 final class JobTask implements SchedulingAwareRunnable {
 
+	/** How often each instance polls for executions that no trigger will start. */
+	static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
+
 	/** A task with a longer period is treated as a one-time task. */
 	private static final Duration MAX_PERIOD = Duration.ofDays(36_500);
 
 	/** An execution that is due later than this is left to a later poll. */
-	private static final Duration MAX_CHECK_LEAD_TIME = JobPoller.POLL_INTERVAL.multipliedBy(2);
+	private static final Duration MAX_CHECK_LEAD_TIME = POLL_INTERVAL.multipliedBy(2);
 
 	/** How long a manual execution waits for a thread before it is withdrawn. */
 	private static final Duration MANUAL_START_TIMEOUT = Duration.ofSeconds(5);

@@ -151,7 +151,7 @@ final class MissingOutcomeResolver {
 			wait.extend(now, reconnectWindow.apply(Duration.between(execution.startedAt(), wait.since)));
 			// A late outcome is only reported when its instance next polls the job.
 			boolean superseded = !execution.equals(history.latest());
-			Instant deadline = superseded ? wait.deadline.plus(JobPoller.POLL_INTERVAL) : wait.deadline;
+			Instant deadline = superseded ? wait.deadline.plus(JobTask.POLL_INTERVAL) : wait.deadline;
 			wait.expired |= !now.isBefore(deadline) || execution.startedAt().equals(reportedCrash);
 			return wait.expired ? execution.with(State.FAILED, null, CRASH_DETAIL) : execution;
 		});
