@@ -3,7 +3,7 @@ package io.dlock.internal.actuate;
 import java.time.Duration;
 import java.time.Instant;
 
-import io.dlock.internal.job.JobExecution;
+import io.dlock.internal.job.ExecutionRecord;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 public record ExecutionDescriptor(Status status, Instant scheduledTime, Instant startedAt, @Nullable Duration duration,
 		String instanceId, @Nullable Integer attempt, int skipped, @Nullable String detail) {
 
-	static ExecutionDescriptor of(JobExecution run) {
+	static ExecutionDescriptor of(ExecutionRecord run) {
 		Integer attempt = (run.attempt() > 0) ? run.attempt() : null;
 		String detail = run.detail().isEmpty() ? null : run.detail();
 		return new ExecutionDescriptor(Status.of(run.state()), run.scheduledTime(), run.startedAt(), run.duration(),
@@ -59,7 +59,7 @@ public record ExecutionDescriptor(Status status, Instant scheduledTime, Instant 
 		/** The execution was cancelled and has ended. */
 		CANCELLED;
 
-		private static Status of(JobExecution.State state) {
+		private static Status of(ExecutionRecord.State state) {
 			return switch (state) {
 				case RUNNING -> RUNNING;
 				case SUCCEEDED -> SUCCEEDED;

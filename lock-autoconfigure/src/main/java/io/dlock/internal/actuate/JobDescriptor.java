@@ -5,7 +5,7 @@ import java.time.Instant;
 import java.util.List;
 
 import io.dlock.annotation.MisfirePolicy;
-import io.dlock.internal.job.JobExecution;
+import io.dlock.internal.job.ExecutionRecord;
 import io.dlock.internal.job.JobPause;
 import io.dlock.internal.job.JobReport;
 import org.jspecify.annotations.Nullable;
@@ -43,8 +43,8 @@ public record JobDescriptor(String name, @Nullable String key, Scheduling schedu
 		Scheduling scheduling = Scheduling.of(job);
 		String schedule = (scheduling == Scheduling.SCHEDULED) ? job.schedule() : null;
 		String error = (scheduling != Scheduling.NONE) ? job.failure() : null;
-		List<JobExecution> runs = job.executions();
-		boolean running = runs != null && !runs.isEmpty() && runs.get(0).state() == JobExecution.State.RUNNING;
+		List<ExecutionRecord> runs = job.executions();
+		boolean running = runs != null && !runs.isEmpty() && runs.get(0).state() == ExecutionRecord.State.RUNNING;
 		List<ExecutionDescriptor> executions = (runs != null) ? runs.stream().map(ExecutionDescriptor::of).toList()
 				: null;
 		return new JobDescriptor(job.name(), job.key(), scheduling, schedule, job.policy().maxRetries(),

@@ -69,40 +69,40 @@ public final class ExecutionClaimer {
 	 * scheduled call.
 	 * @param key the job's lock key for this invocation
 	 */
-	public Claim claim(JobDefinition job, String key, MethodInvocation invocation) {
+	public ClaimResult claim(JobDefinition job, String key, MethodInvocation invocation) {
 		TaskFiring scheduled = TaskFiring.find(invocation);
 		if (scheduled == null) {
 			this.directCallLogger.logIfSuspicious(job);
-			return Claim.DIRECT;
+			return ClaimResult.DIRECT;
 		}
 		if (!scheduled.isManual() && !scheduled.task().isRecurring()) {
 			// A one-time task has no shared scheduled time and runs on every instance.
-			return this.repository.read(job, key).pause().active() ? Claim.SKIPPED : Claim.DIRECT;
+			return this.repository.read(job, key).pause().active() ? ClaimResult.SKIPPED : ClaimResult.DIRECT;
 		}
 		scheduled.task().addJob(job);
 		if (scheduled.markCalled(job)) {
-			return new Claim(true, tryClaim(job, key, scheduled).orElse(null));
+			return new ClaimResult(true, tryClaim(job, key, scheduled).orElse(null));
 		}
 		// The task calls the job again, for example to retry it. That call runs only if
 		// the first one claimed an execution. A manual execution that timed out waiting
 		// for a thread also arrives here, and is skipped.
 		boolean claimed = scheduled.decision(job).exceptionally((failure) -> false).join();
-		return claimed ? Claim.DIRECT : Claim.SKIPPED;
+		return claimed ? ClaimResult.DIRECT : ClaimResult.SKIPPED;
 	}
 
 	/**
 	 * Claims the execution that is due, if any, and completes the firing's decision. A
 	 * failure is reported to the operator of a manual execution, and otherwise retried.
 	 */
-	Optional<ClaimedExecution> tryClaim(JobDefinition job, String key, TaskFiring firing) {
+	Optional<ExecutionClaim> tryClaim(JobDefinition job, String key, TaskFiring firing) {
 		try {
-			Optional<ClaimedExecution> execution = claimIfDue(job, key, firing);
-			if (!firing.isManual() && execution.isPresent() && this.uncheckedJobs.contains(job)) {
+			Optional<ExecutionClaim> claim = claimIfDue(job, key, firing);
+			if (!firing.isManual() && claim.isPresent() && this.uncheckedJobs.contains(job)) {
 				this.lateJobs.add(job);
 				this.uncheckedJobs.remove(job);
 			}
-			firing.decision(job).complete(execution.isPresent());
-			return execution;
+			firing.decision(job).complete(claim.isPresent());
+			return claim;
 		}
 		catch (RuntimeException ex) {
 			if (!firing.isManual() && !(ex instanceof LockRegistryClosedException)) {
@@ -117,7 +117,7 @@ public final class ExecutionClaimer {
 		}
 	}
 
-	private Optional<ClaimedExecution> claimIfDue(JobDefinition job, String key, TaskFiring firing) {
+	private Optional<ExecutionClaim> claimIfDue(JobDefinition job, String key, TaskFiring firing) {
 		// Triggers still fire during shutdown. Leave the execution to another instance.
 		if (this.repository.registry().isStopping()) {
 			return Optional.empty();
@@ -127,8 +127,8 @@ public final class ExecutionClaimer {
 		JobTask task = firing.task();
 		// The store's clock, so all instances agree on what is due despite clock skew.
 		Instant now = state.now();
-		NextExecution next = firing.isManual() ? ExecutionPlanner.manual(state.history(), now) : state.next(task);
-		if (next.equals(NextExecution.NEVER)) {
+		ExecutionPlan next = firing.isManual() ? ExecutionPlanner.manual(state.history(), now) : state.next(task);
+		if (next.equals(ExecutionPlan.NEVER)) {
 			this.uncheckedJobs.remove(job);
 			logger.debug("{} is paused or has no further scheduled times", job);
 			return Optional.empty();
@@ -159,8 +159,8 @@ public final class ExecutionClaimer {
 		return acquireAndRecord(state, key, firing, next, readAtNanos);
 	}
 
-	private Optional<ClaimedExecution> acquireAndRecord(StoredJobState state, String key, TaskFiring firing,
-			NextExecution next, long readAtNanos) {
+	private Optional<ExecutionClaim> acquireAndRecord(StoredJobState state, String key, TaskFiring firing,
+			ExecutionPlan next, long readAtNanos) {
 		JobDefinition job = state.job();
 		JobTask task = firing.task();
 		InternalRegistry registry = this.repository.registry();
@@ -181,9 +181,9 @@ public final class ExecutionClaimer {
 		}
 		JobHistory claimed = new JobHistory(lease.fencingToken(), proposed.executions());
 		this.repository.recordStart(job, claimed);
-		ClaimedExecution execution = new ClaimedExecution(this.repository, job, task, lease, claimed, readAtNanos);
-		lease.onLost(execution::onLockLost);
-		return Optional.of(execution);
+		ExecutionClaim claim = new ExecutionClaim(this.repository, job, task, lease, claimed, readAtNanos);
+		lease.onLost(claim::onLockLost);
+		return Optional.of(claim);
 	}
 
 	/**
@@ -213,7 +213,7 @@ public final class ExecutionClaimer {
 
 	private static void scheduleCheckIfNeeded(StoredJobState state, JobTask task) {
 		JobHistory history = state.history();
-		NextExecution next = state.next(task);
+		ExecutionPlan next = state.next(task);
 		// With a fixed rate or delay, the first execution is left to the trigger.
 		boolean dueTimeKnown = task.isJobWithFireTimes() || (task.isJob() && !history.executions().isEmpty());
 		boolean missed = dueTimeKnown && history.isDue(next, state.now().minus(TRIGGER_HEAD_START));

@@ -6,7 +6,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -53,7 +53,7 @@ final class ExecutionLogger {
 	}
 
 	private static String origin(FinishedExecution execution) {
-		JobExecution claimed = execution.claimed();
+		ExecutionRecord claimed = execution.claimed();
 		if (claimed == null) {
 			return "Direct call";
 		}
@@ -99,7 +99,7 @@ final class ExecutionLogger {
 	 * @param retryTime when the execution will be retried, or {@code null}
 	 * @param asynchronous whether the method delivers its result through a future
 	 */
-	record FinishedExecution(JobDefinition job, @Nullable JobExecution claimed, Instant scheduledTime,
+	record FinishedExecution(JobDefinition job, @Nullable ExecutionRecord claimed, Instant scheduledTime,
 			long fencingToken, Duration duration, ExecutionOutcome outcome, @Nullable Instant retryTime,
 			boolean asynchronous) {
 	}

@@ -2,11 +2,11 @@ package io.dlock.internal.job;
 
 import io.dlock.LossReason;
 import io.dlock.NoRetryException;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How the work of a {@link JobInvocation} ended.
+ * How the work of a {@link JobMethodInvocation} ended.
  *
  * @param failure the exception of the method or its future, or {@code null}
  * @param lossReason why a lock was lost, or {@code null} if none was

@@ -5,7 +5,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,7 +36,7 @@ record ExecutionPlanner(Schedule schedule, JobPolicy policy, JobPause pause) {
 	private static final int MAX_FREE_INTERRUPTIONS = 2;
 
 	/** Returns the next execution of a job whose latest execution has not crashed. */
-	NextExecution next(JobHistory history, Instant since, Instant now) {
+	ExecutionPlan next(JobHistory history, Instant since, Instant now) {
 		return next(history, since, now, null);
 	}
 
@@ -47,16 +47,16 @@ record ExecutionPlanner(Schedule schedule, JobPolicy policy, JobPause pause) {
 	 * @param crashDetectedAt when the lock of the latest execution was found to have
 	 * expired, or {@code null} if that execution has not crashed
 	 */
-	NextExecution next(JobHistory history, Instant since, Instant now, @Nullable Instant crashDetectedAt) {
+	ExecutionPlan next(JobHistory history, Instant since, Instant now, @Nullable Instant crashDetectedAt) {
 		if (this.pause.active()) {
-			return NextExecution.NEVER;
+			return ExecutionPlan.NEVER;
 		}
-		List<JobExecution> executions = affectingSchedule(history.executions());
-		JobExecution previous = findPrevious(executions, now);
+		List<ExecutionRecord> executions = affectingSchedule(history.executions());
+		ExecutionRecord previous = findPrevious(executions, now);
 		FireTimes fireTimes = this.schedule.fireTimes();
-		NextExecution regular = (fireTimes != null) ? nextFireTime(fireTimes, previous, since, now)
+		ExecutionPlan regular = (fireTimes != null) ? nextFireTime(fireTimes, previous, since, now)
 				: nextAfterPeriod(previous, since, now);
-		NextExecution retry = nextRetry(executions, now, crashDetectedAt);
+		ExecutionPlan retry = nextRetry(executions, now, crashDetectedAt);
 		if (retry != null && regular.dueAt().isAfter(latest(retry.dueAt(), now))) {
 			return retry;
 		}
@@ -64,17 +64,17 @@ record ExecutionPlanner(Schedule schedule, JobPolicy policy, JobPause pause) {
 	}
 
 	/** Returns a manual execution, whose scheduled time never precedes the latest one. */
-	static NextExecution manual(JobHistory history, Instant now) {
-		JobExecution previous = history.latest();
+	static ExecutionPlan manual(JobHistory history, Instant now) {
+		ExecutionRecord previous = history.latest();
 		Instant scheduledTime = (previous != null) ? latest(now, previous.scheduledTime()) : now;
-		return new NextExecution(now, scheduledTime, 0);
+		return new ExecutionPlan(now, scheduledTime, 0);
 	}
 
 	/**
 	 * Returns the executions that affect the schedule. A manual execution only does so
 	 * once it has succeeded or has been abandoned or cancelled.
 	 */
-	private static List<JobExecution> affectingSchedule(List<JobExecution> executions) {
+	private static List<ExecutionRecord> affectingSchedule(List<ExecutionRecord> executions) {
 		return executions.stream()
 			.filter((execution) -> execution.attempt() > 0 || execution.state().isFinal())
 			.toList();
@@ -85,7 +85,7 @@ record ExecutionPlanner(Schedule schedule, JobPolicy policy, JobPause pause) {
 	 * If that one is dated 16:00 and it is now 12:00, the store's clock was wrong. The
 	 * schedule then continues from the latest execution that ended before 11:55.
 	 */
-	private @Nullable JobExecution findPrevious(List<JobExecution> executions, Instant now) {
+	private @Nullable ExecutionRecord findPrevious(List<ExecutionRecord> executions, Instant now) {
 		if (executions.isEmpty()) {
 			return null;
 		}
@@ -96,7 +96,7 @@ record ExecutionPlanner(Schedule schedule, JobPolicy policy, JobPause pause) {
 		return executions.stream().filter((execution) -> endOf(execution).isBefore(cutoff)).findFirst().orElse(null);
 	}
 
-	private boolean isInFuture(JobExecution execution, Instant now) {
+	private boolean isInFuture(ExecutionRecord execution, Instant now) {
 		Duration tolerance = shortest(MAX_CLOCK_CORRECTION, this.schedule.timeToNext(execution.scheduledTime()));
 		return endOf(execution).isAfter(now.plus(tolerance));
 	}
@@ -108,7 +108,7 @@ record ExecutionPlanner(Schedule schedule, JobPolicy policy, JobPause pause) {
 	 * executions still runs for 14:00. An execution always covers its own scheduled time,
 	 * even if it starts early and ends at 11:59:59.9.
 	 */
-	private NextExecution nextFireTime(FireTimes fireTimes, @Nullable JobExecution previous, Instant since,
+	private ExecutionPlan nextFireTime(FireTimes fireTimes, @Nullable ExecutionRecord previous, Instant since,
 			Instant now) {
 		Instant coveredUntil = latest(since, this.pause.resumedAt(now));
 		if (previous != null) {
@@ -119,7 +119,7 @@ record ExecutionPlanner(Schedule schedule, JobPolicy policy, JobPause pause) {
 			}
 		}
 		Instant fireTime = fireTimes.lastOrNext(coveredUntil, now);
-		return (fireTime != null) ? new NextExecution(fireTime, fireTime, 1) : NextExecution.NEVER;
+		return (fireTime != null) ? new ExecutionPlan(fireTime, fireTime, 1) : ExecutionPlan.NEVER;
 	}
 
 	/**
@@ -127,7 +127,7 @@ record ExecutionPlanner(Schedule schedule, JobPolicy policy, JobPause pause) {
 	 * unless it is more than half a period late: an hourly job that ran for 12:00 and
 	 * next starts at 13:20 runs for 13:00, whereas at 13:40 it runs for 13:40.
 	 */
-	private NextExecution nextAfterPeriod(@Nullable JobExecution previous, Instant since, Instant now) {
+	private ExecutionPlan nextAfterPeriod(@Nullable ExecutionRecord previous, Instant since, Instant now) {
 		Duration period = Objects.requireNonNull(this.schedule.period());
 		Instant dueAt = (previous != null) ? periodStart(previous, now).plus(period) : since;
 		Instant resumedAt = this.pause.resumedAt(now);
@@ -137,22 +137,22 @@ record ExecutionPlanner(Schedule schedule, JobPolicy policy, JobPause pause) {
 		boolean slightlyLate = Duration.between(dueAt, now).compareTo(period.dividedBy(2)) <= 0;
 		boolean keepsCadence = this.schedule.fixedRate() && previous != null && slightlyLate;
 		Instant scheduledTime = keepsCadence ? dueAt : latest(dueAt, now);
-		return new NextExecution(latest(dueAt, since), scheduledTime, 1);
+		return new ExecutionPlan(latest(dueAt, since), scheduledTime, 1);
 	}
 
-	private Instant periodStart(JobExecution previous, Instant now) {
+	private Instant periodStart(ExecutionRecord previous, Instant now) {
 		// A cancellation also skips the executions that became due before it.
 		boolean cancelled = previous.state() == State.CANCELLING || previous.state() == State.CANCELLED;
 		return (this.schedule.fixedRate() && !cancelled) ? previous.scheduledTime() : workedUntil(previous, now);
 	}
 
-	private @Nullable NextExecution nextRetry(List<JobExecution> executions, Instant now,
+	private @Nullable ExecutionPlan nextRetry(List<ExecutionRecord> executions, Instant now,
 			@Nullable Instant crashDetectedAt) {
 		int attempt = nextAttempt(executions, this.policy.maxRetries(), this.pause);
 		if (attempt == 0) {
 			return null;
 		}
-		JobExecution failed = executions.get(0);
+		ExecutionRecord failed = executions.get(0);
 		Instant dueAt;
 		if (isInFuture(failed, now)) {
 			dueAt = now;
@@ -170,10 +170,10 @@ record ExecutionPlanner(Schedule schedule, JobPolicy policy, JobPause pause) {
 		if (deadline != null && !deadline.isAfter(latest(dueAt, now))) {
 			return null;
 		}
-		return new NextExecution(dueAt, failed.scheduledTime(), attempt);
+		return new ExecutionPlan(dueAt, failed.scheduledTime(), attempt);
 	}
 
-	private Instant endOfRetryDelay(JobExecution failed, @Nullable Instant crashDetectedAt) {
+	private Instant endOfRetryDelay(ExecutionRecord failed, @Nullable Instant crashDetectedAt) {
 		Duration fixedDelay = this.policy.retryDelay();
 		if (fixedDelay != null) {
 			Instant failedAt = (crashDetectedAt != null) ? crashDetectedAt : failed.endedAt();
@@ -189,12 +189,12 @@ record ExecutionPlanner(Schedule schedule, JobPolicy policy, JobPause pause) {
 	 * it is not eligible for a retry.
 	 * @param history the job's executions, latest first
 	 */
-	static int nextAttempt(List<JobExecution> history, int maxRetries, JobPause pause) {
-		List<JobExecution> executions = affectingSchedule(history);
+	static int nextAttempt(List<ExecutionRecord> history, int maxRetries, JobPause pause) {
+		List<ExecutionRecord> executions = affectingSchedule(history);
 		if (maxRetries == 0 || executions.isEmpty() || pause.preventsRetryOf(executions.get(0))) {
 			return 0;
 		}
-		JobExecution latest = executions.get(0);
+		ExecutionRecord latest = executions.get(0);
 		boolean interrupted = latest.state() == State.INTERRUPTED;
 		if (!interrupted && latest.state() != State.FAILED) {
 			return 0;
@@ -209,11 +209,11 @@ record ExecutionPlanner(Schedule schedule, JobPolicy policy, JobPause pause) {
 	}
 
 	/** An execution may start, and thus end, slightly before its scheduled time. */
-	private static Instant endOf(JobExecution execution) {
+	private static Instant endOf(ExecutionRecord execution) {
 		return latest(execution.scheduledTime(), execution.endedAt());
 	}
 
-	private static Instant workedUntil(JobExecution execution, Instant now) {
+	private static Instant workedUntil(ExecutionRecord execution, Instant now) {
 		return (execution.state() == State.RUNNING) ? now : execution.endedAt();
 	}
 

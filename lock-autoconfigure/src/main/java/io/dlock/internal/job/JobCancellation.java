@@ -81,7 +81,7 @@ public final class JobCancellation {
 	}
 
 	private static boolean isCancellable(JobHistory history, @Nullable LockHolder holder) {
-		JobExecution latest = history.latest();
+		ExecutionRecord latest = history.latest();
 		if (latest == null || latest.state().isFinal()) {
 			return false;
 		}

@@ -8,7 +8,7 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 
 import io.dlock.LockHolder;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import io.dlock.internal.store.LockStore;
 import org.jspecify.annotations.Nullable;
 
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * @param writerToken the token with which the history was written, or 0 if it is empty
  * @param executions the executions of all of the job's schedules, latest first
  */
-record JobHistory(long writerToken, List<JobExecution> executions) {
+record JobHistory(long writerToken, List<ExecutionRecord> executions) {
 
 	/** The history of a job that has never run. */
 	static final JobHistory EMPTY = new JobHistory(0, List.of());
@@ -43,36 +43,36 @@ record JobHistory(long writerToken, List<JobExecution> executions) {
 			return EMPTY;
 		}
 		String[] parts = metadata.split(" ", 2);
-		return new JobHistory(Long.parseLong(parts[0]), JobExecution.parse(parts[1]));
+		return new JobHistory(Long.parseLong(parts[0]), ExecutionRecord.parse(parts[1]));
 	}
 
 	/** Returns the metadata value, without the writer token. */
 	String format() {
-		return this.executions.stream().map(JobExecution::format).collect(Collectors.joining("\n"));
+		return this.executions.stream().map(ExecutionRecord::format).collect(Collectors.joining("\n"));
 	}
 
-	@Nullable JobExecution latest() {
+	@Nullable ExecutionRecord latest() {
 		return this.executions.isEmpty() ? null : this.executions.get(0);
 	}
 
 	boolean isRunning() {
-		JobExecution latest = latest();
+		ExecutionRecord latest = latest();
 		return latest != null && latest.state() == State.RUNNING;
 	}
 
 	/** Returns whether the end of the latest execution is known, unlike after a crash. */
 	boolean hasRecordedEnd() {
-		JobExecution latest = latest();
+		ExecutionRecord latest = latest();
 		return latest != null && latest.duration() != null;
 	}
 
 	/** Returns whether an execution may start at the given time. */
-	boolean isDue(NextExecution next, Instant now) {
+	boolean isDue(ExecutionPlan next, Instant now) {
 		return !isRunning() && !next.dueAt().isAfter(now);
 	}
 
 	/** Returns whether the job has already run for an execution's scheduled time. */
-	boolean isRetry(NextExecution next) {
+	boolean isRetry(ExecutionPlan next) {
 		return this.executions.stream().anyMatch((execution) -> execution.scheduledTime().equals(next.scheduledTime()));
 	}
 
@@ -103,7 +103,7 @@ record JobHistory(long writerToken, List<JobExecution> executions) {
 		if (!history.isRunning()) {
 			return history;
 		}
-		JobExecution running = history.executions.get(0);
+		ExecutionRecord running = history.executions.get(0);
 		if (running.instanceId().equals(instanceId)) {
 			// If the instance has not cached the start of its own execution, the response
 			// to the claim was lost and the execution never started.
@@ -127,11 +127,11 @@ record JobHistory(long writerToken, List<JobExecution> executions) {
 	 * not decide this, because they can decrease when the store's clock is corrected.
 	 */
 	boolean isAheadOf(JobHistory stored) {
-		JobExecution latest = latest();
+		ExecutionRecord latest = latest();
 		if (latest == null) {
 			return false;
 		}
-		for (JobExecution execution : stored.executions) {
+		for (ExecutionRecord execution : stored.executions) {
 			if (execution.startedAt().equals(latest.startedAt())) {
 				return execution.state() == State.RUNNING && hasRecordedEnd();
 			}
@@ -143,12 +143,12 @@ record JobHistory(long writerToken, List<JobExecution> executions) {
 	 * Returns this history with a new running execution. The writer token is unchanged,
 	 * because a claim submits the token that it has read for the store to compare.
 	 */
-	JobHistory withStarted(NextExecution next, Instant now, String instanceId, String detail) {
-		List<JobExecution> result = new ArrayList<>();
-		result.add(new JobExecution(next.scheduledTime(), now, null, instanceId, State.RUNNING, next.attempt(), 0,
+	JobHistory withStarted(ExecutionPlan next, Instant now, String instanceId, String detail) {
+		List<ExecutionRecord> result = new ArrayList<>();
+		result.add(new ExecutionRecord(next.scheduledTime(), now, null, instanceId, State.RUNNING, next.attempt(), 0,
 				detail));
 		boolean successRetained = false;
-		for (JobExecution execution : this.executions) {
+		for (ExecutionRecord execution : this.executions) {
 			boolean success = execution.state() == State.SUCCEEDED;
 			if (result.size() < MAX_EXECUTIONS || (success && !successRetained)) {
 				result.add(execution);
@@ -159,8 +159,8 @@ record JobHistory(long writerToken, List<JobExecution> executions) {
 	}
 
 	/** Returns this history with its latest execution replaced. */
-	JobHistory withLatest(JobExecution latest) {
-		List<JobExecution> result = new ArrayList<>(this.executions);
+	JobHistory withLatest(ExecutionRecord latest) {
+		List<ExecutionRecord> result = new ArrayList<>(this.executions);
 		result.set(0, latest);
 		return new JobHistory(this.writerToken, result);
 	}
@@ -174,7 +174,7 @@ record JobHistory(long writerToken, List<JobExecution> executions) {
 	 * already failed, with its retries abandoned.
 	 */
 	JobHistory withCancellation(Instant now, String user) {
-		JobExecution latest = this.executions.get(0);
+		ExecutionRecord latest = this.executions.get(0);
 		String detail = "Cancelled by " + user;
 		if (!isRunning()) {
 			return withLatest(latest.with(State.ABANDONED, latest.duration(), detail)).withFinalToken();
@@ -195,7 +195,7 @@ record JobHistory(long writerToken, List<JobExecution> executions) {
 	}
 
 	/** Returns this history with a function applied to each execution. */
-	JobHistory map(UnaryOperator<JobExecution> function) {
+	JobHistory map(UnaryOperator<ExecutionRecord> function) {
 		return new JobHistory(this.writerToken, this.executions.stream().map(function).toList());
 	}
 

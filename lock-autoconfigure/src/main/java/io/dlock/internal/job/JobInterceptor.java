@@ -78,28 +78,28 @@ public final class JobInterceptor implements LockInterceptor {
 			return this.reactiveAdvice.get().run(this, job, invocation);
 		}
 		String key = job.keyTemplate().evaluate(invocation.getArguments());
-		Claim claim = claim(job, key, invocation);
-		ClaimedExecution execution = claim.execution();
+		ClaimResult result = claim(job, key, invocation);
+		ExecutionClaim claim = result.claim();
 		Lease lease = null;
-		if (execution != null) {
-			lease = execution.lease();
+		if (claim != null) {
+			lease = claim.lease();
 		}
-		else if (!claim.isScheduled()) {
+		else if (!result.isScheduled()) {
 			lease = tryAcquire(job, key);
 		}
 		if (lease == null) {
 			return job.skippedResult();
 		}
 		Admission leases = new DefaultLeaseGroup(List.of(lease));
-		return createInvocation(job, CallContext.current(), leases, execution).invoke(invocation);
+		return createInvocation(job, CallContext.current(), leases, claim).invoke(invocation);
 	}
 
 	/**
 	 * Claims the execution that is due if the call is a scheduled one. A job that another
 	 * job calls is part of that execution, and only needs its lock.
 	 */
-	public Claim claim(JobDefinition job, String key, MethodInvocation invocation) {
-		return CallContext.isInJob() ? Claim.DIRECT : this.claimer.claim(job, key, invocation);
+	public ClaimResult claim(JobDefinition job, String key, MethodInvocation invocation) {
+		return CallContext.isInJob() ? ClaimResult.DIRECT : this.claimer.claim(job, key, invocation);
 	}
 
 	/** Returns the lock for a direct call. */
@@ -110,11 +110,11 @@ public final class JobInterceptor implements LockInterceptor {
 	/**
 	 * Creates the invocation for a lock that has been acquired.
 	 * @param outer the context of the enclosing call, if any
-	 * @param execution the claimed execution, or {@code null} for a direct call
+	 * @param claim the claim on the execution, or {@code null} for a direct call
 	 */
 	public LockedInvocation createInvocation(JobDefinition job, @Nullable CallContext outer, Admission leases,
-			@Nullable ClaimedExecution execution) {
-		return new JobInvocation(job, outer, leases, execution, this.executionLogger, this.observationRegistry);
+			@Nullable ExecutionClaim claim) {
+		return new JobMethodInvocation(job, outer, leases, claim, this.executionLogger, this.observationRegistry);
 	}
 
 	/** Returns {@code null} if the lock is held or the thread is interrupted. */

@@ -58,7 +58,7 @@ public record JobPause(boolean active, Instant changedAt, String changedBy) {
 	 * Returns whether an execution must not be retried, because the job is paused or was
 	 * resumed after the execution had started.
 	 */
-	boolean preventsRetryOf(JobExecution execution) {
+	boolean preventsRetryOf(ExecutionRecord execution) {
 		return this.active || execution.startedAt().isBefore(this.changedAt);
 	}
 

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Set;
 
 import io.dlock.annotation.SingletonJob;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record JobReport(String name, @Nullable String key, @Nullable String schedule, JobPolicy policy,
 		boolean retryPending, @Nullable Instant nextFireTime, @Nullable Instant overdueSince, @Nullable Instant since,
-		@Nullable JobPause pause, @Nullable List<JobExecution> executions, @Nullable String failure) {
+		@Nullable JobPause pause, @Nullable List<ExecutionRecord> executions, @Nullable String failure) {
 
 	/** The schedule of a job whose schedule is disabled on this instance. */
 	public static final String NOT_SCHEDULED = "-";
@@ -57,7 +57,7 @@ public record JobReport(String name, @Nullable String key, @Nullable String sche
 		if (this.overdueSince != null) {
 			return "is overdue since " + this.overdueSince;
 		}
-		JobExecution failed = findFinalFailure();
+		ExecutionRecord failed = findFinalFailure();
 		if (failed == null) {
 			return null;
 		}
@@ -69,12 +69,12 @@ public record JobReport(String name, @Nullable String key, @Nullable String sche
 	 * Finds the latest failure since the last success that will not be retried. If all
 	 * attempts for 02:00 have failed and a retry for 03:00 is pending, that is 02:00.
 	 */
-	private @Nullable JobExecution findFinalFailure() {
+	private @Nullable ExecutionRecord findFinalFailure() {
 		if (this.executions == null) {
 			return null;
 		}
 		Set<Instant> scheduledTimes = new HashSet<>();
-		for (JobExecution execution : this.executions) {
+		for (ExecutionRecord execution : this.executions) {
 			if (execution.state() == State.SUCCEEDED) {
 				break;
 			}
@@ -99,7 +99,7 @@ public record JobReport(String name, @Nullable String key, @Nullable String sche
 		Instant lastSuccess = this.executions.stream()
 			.filter((execution) -> execution.state() == State.SUCCEEDED)
 			.findFirst()
-			.map(JobExecution::endedAt)
+			.map(ExecutionRecord::endedAt)
 			.orElse(this.since);
 		if (lastSuccess != null && this.pause != null && this.pause.changedAt().isAfter(lastSuccess)) {
 			return this.pause.changedAt();

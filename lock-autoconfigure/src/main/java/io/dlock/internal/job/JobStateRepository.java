@@ -13,7 +13,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 import io.dlock.internal.core.InternalRegistry;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.Metadata;
 import org.slf4j.Logger;
@@ -110,7 +110,7 @@ final class JobStateRepository {
 	private JobHistory applyLateOutcomes(JobDefinition job, LockStatus lock, JobHistory history) {
 		String name = JobMetadata.lateOutcomesName(job);
 		JobHistory reported = JobHistory.parse(lock.metadata().get(name));
-		List<JobExecution> lateOutcomes = outcomes(job).lateOutcomes(history, reported.executions());
+		List<ExecutionRecord> lateOutcomes = outcomes(job).lateOutcomes(history, reported.executions());
 		if (!reported.executions().containsAll(lateOutcomes)) {
 			writeAsync(job, JobMetadata.history(name, new JobHistory(reported.writerToken() + 1, lateOutcomes)));
 		}
@@ -157,7 +157,7 @@ final class JobStateRepository {
 
 	/** Caches the end of a local execution, which the release of its lock will store. */
 	void recordEnd(JobDefinition job, JobHistory history) {
-		JobExecution ended = history.executions().get(0);
+		ExecutionRecord ended = history.executions().get(0);
 		outcomes(job).remember(ended, true);
 		this.skippedCounts.merge(job.name(), ended.skipped(), Integer::sum);
 		cacheUnlessSuperseded(job, history);
@@ -185,10 +185,10 @@ final class JobStateRepository {
 	 * time of the request. Scheduled times after the request therefore still run, even if
 	 * the execution took that long to clean up.
 	 */
-	void completeCancellation(JobDefinition job, String key, JobExecution ended) {
+	void completeCancellation(JobDefinition job, String key, ExecutionRecord ended) {
 		CompletableFuture<Void> unused = registry().describeAsync(key).thenAccept((lock) -> {
 			JobHistory stored = JobMetadata.readHistory(lock, job);
-			JobExecution latest = stored.latest();
+			ExecutionRecord latest = stored.latest();
 			if (latest != null && latest.state() == State.CANCELLING && latest.startedAt().equals(ended.startedAt())) {
 				writeAsync(job,
 						JobMetadata.history(job, stored.withLatest(MissingOutcomeResolver.cancelled(latest, ended))));
@@ -232,13 +232,13 @@ final class JobStateRepository {
 	 * first, because everything before the latest logged problem counts as logged.
 	 */
 	void logCrashes(StoredJobState state) {
-		List<JobExecution> crashes = state.history()
+		List<ExecutionRecord> crashes = state.history()
 			.executions()
 			.stream()
 			.filter((execution) -> execution.state() == State.FAILED && execution.duration() == null)
-			.sorted(Comparator.comparing(JobExecution::startedAt))
+			.sorted(Comparator.comparing(ExecutionRecord::startedAt))
 			.toList();
-		for (JobExecution crash : crashes) {
+		for (ExecutionRecord crash : crashes) {
 			if (markLogged(state.job(), crash.startedAt())) {
 				logger.warn("{} for {} is presumed to have failed on {}. {}", state.job(), crash.scheduledTime(),
 						crash.instanceId(), crash.detail());

@@ -10,7 +10,7 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.Function;
 
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,7 +46,7 @@ final class MissingOutcomeResolver {
 	 * Remembers the outcome of an execution on this instance.
 	 * @param ended false if the execution has lost its lock but is still working
 	 */
-	synchronized void remember(JobExecution outcome, boolean ended) {
+	synchronized void remember(ExecutionRecord outcome, boolean ended) {
 		if (ended || !this.localOutcomes.containsKey(outcome.startedAt())) {
 			this.localOutcomes.put(outcome.startedAt(), new LocalOutcome(outcome, ended));
 		}
@@ -59,10 +59,10 @@ final class MissingOutcomeResolver {
 	 * Returns the late outcomes that a history needs: those recorded on this instance,
 	 * and otherwise those that other instances have reported.
 	 */
-	synchronized List<JobExecution> lateOutcomes(JobHistory history, List<JobExecution> reported) {
-		List<JobExecution> late = new ArrayList<>();
-		for (JobExecution execution : history.executions()) {
-			JobExecution outcome = findLocal(execution);
+	synchronized List<ExecutionRecord> lateOutcomes(JobHistory history, List<ExecutionRecord> reported) {
+		List<ExecutionRecord> late = new ArrayList<>();
+		for (ExecutionRecord execution : history.executions()) {
+			ExecutionRecord outcome = findLocal(execution);
 			if (outcome == null) {
 				outcome = find(execution, reported);
 			}
@@ -73,7 +73,7 @@ final class MissingOutcomeResolver {
 		return late;
 	}
 
-	private @Nullable JobExecution findLocal(JobExecution execution) {
+	private @Nullable ExecutionRecord findLocal(ExecutionRecord execution) {
 		LocalOutcome local = this.localOutcomes.get(execution.startedAt());
 		if (local == null) {
 			return null;
@@ -84,14 +84,14 @@ final class MissingOutcomeResolver {
 	}
 
 	/** Returns a history with late outcomes applied. */
-	static JobHistory apply(JobHistory history, List<JobExecution> outcomes) {
+	static JobHistory apply(JobHistory history, List<ExecutionRecord> outcomes) {
 		return history.map((execution) -> {
-			JobExecution outcome = find(execution, outcomes);
+			ExecutionRecord outcome = find(execution, outcomes);
 			return (outcome != null) ? withOutcome(execution, outcome) : execution;
 		});
 	}
 
-	private static @Nullable JobExecution find(JobExecution execution, List<JobExecution> outcomes) {
+	private static @Nullable ExecutionRecord find(ExecutionRecord execution, List<ExecutionRecord> outcomes) {
 		return outcomes.stream()
 			.filter((outcome) -> outcome.startedAt().equals(execution.startedAt()))
 			.findFirst()
@@ -99,7 +99,7 @@ final class MissingOutcomeResolver {
 	}
 
 	/** Applies an outcome. A cancelled execution stays cancelled unless it succeeded. */
-	private static JobExecution withOutcome(JobExecution execution, JobExecution outcome) {
+	private static ExecutionRecord withOutcome(ExecutionRecord execution, ExecutionRecord outcome) {
 		boolean endUnknown = execution.duration() == null && execution.state() != State.RUNNING;
 		boolean missing = endUnknown || execution.state() == State.CANCELLING;
 		if (!missing || !execution.instanceId().equals(outcome.instanceId())) {
@@ -118,8 +118,8 @@ final class MissingOutcomeResolver {
 	 * Returns the final record of an execution that an operator has cancelled. It keeps
 	 * the time of the cancellation, unless the clock of the store was ahead at that time.
 	 */
-	static JobExecution cancelled(JobExecution cancelling, JobExecution outcome) {
-		JobExecution earlier = cancelling.endedAt().isBefore(outcome.endedAt()) ? cancelling : outcome;
+	static ExecutionRecord cancelled(ExecutionRecord cancelling, ExecutionRecord outcome) {
+		ExecutionRecord earlier = cancelling.endedAt().isBefore(outcome.endedAt()) ? cancelling : outcome;
 		return cancelling.with(State.CANCELLED, earlier.duration(), "");
 	}
 
@@ -161,7 +161,7 @@ final class MissingOutcomeResolver {
 	 * Returns the wait for the outcome of the latest execution, or null if there is none.
 	 */
 	synchronized @Nullable PendingOutcome pending(JobHistory history) {
-		JobExecution latest = history.latest();
+		ExecutionRecord latest = history.latest();
 		if (latest == null || latest.state() != State.UNKNOWN) {
 			return null;
 		}
@@ -174,7 +174,7 @@ final class MissingOutcomeResolver {
 	 * missing, or null if the end of that execution is known.
 	 */
 	synchronized @Nullable Instant crashDetectedAt(JobHistory history) {
-		JobExecution latest = history.executions()
+		ExecutionRecord latest = history.executions()
 			.stream()
 			.filter((execution) -> execution.attempt() > 0)
 			.findFirst()
@@ -192,7 +192,7 @@ final class MissingOutcomeResolver {
 	record PendingOutcome(Instant since, Instant deadline) {
 	}
 
-	private record LocalOutcome(JobExecution execution, boolean ended) {
+	private record LocalOutcome(ExecutionRecord execution, boolean ended) {
 	}
 
 	private static final class Wait {

@@ -42,7 +42,7 @@ record StoredJobState(JobDefinition job, LockStatus lock, JobHistory history, Jo
 	 * applies: scheduled times normally count from the start of this instance, but for a
 	 * job that catches up, they count from when it first had this schedule.
 	 */
-	NextExecution next(JobTask task) {
+	ExecutionPlan next(JobTask task) {
 		Instant since = task.startTime(now());
 		if (this.job.policy().catchesUp() && task.isJobWithFireTimes() && scheduledSince(task).isBefore(since)) {
 			since = scheduledSince(task);
@@ -50,7 +50,7 @@ record StoredJobState(JobDefinition job, LockStatus lock, JobHistory history, Jo
 		return next(task, since, now());
 	}
 
-	private NextExecution next(JobTask task, Instant since, Instant now) {
+	private ExecutionPlan next(JobTask task, Instant since, Instant now) {
 		ExecutionPlanner planner = new ExecutionPlanner(task.schedule(), this.job.policy(), this.pause);
 		return planner.next(this.history, since, now, this.crashDetectedAt);
 	}
@@ -88,7 +88,7 @@ record StoredJobState(JobDefinition job, LockStatus lock, JobHistory history, Jo
 			return Instant.MAX;
 		}
 		Instant since = task.isJobWithFireTimes() ? scheduledSince(task) : task.startTime(now());
-		JobExecution latest = this.history.latest();
+		ExecutionRecord latest = this.history.latest();
 		Instant endedAt = (latest != null) ? latest.endedAt() : since;
 		Instant idleSince = Collections.max(List.of(since, endedAt, this.pause.resumedAt(now())));
 		return next(task, since, idleSince).dueAt();

@@ -15,10 +15,10 @@
  * {@link io.dlock.internal.job.ExecutionClaimer} claims the execution that is due.
  * {@link io.dlock.internal.job.ExecutionPlanner} holds all rules for what is due,
  * including retries and misfires.
- * <li><strong>Method.</strong> {@link io.dlock.internal.job.JobInvocation} runs the
+ * <li><strong>Method.</strong> {@link io.dlock.internal.job.JobMethodInvocation} runs the
  * method under its lock.
- * <li><strong>Outcome.</strong> {@link io.dlock.internal.job.ClaimedExecution} records
- * the outcome and schedules any retry. If the lock disappears without an outcome,
+ * <li><strong>Outcome.</strong> {@link io.dlock.internal.job.ExecutionClaim} records the
+ * outcome and schedules any retry. If the lock disappears without an outcome,
  * {@link io.dlock.internal.job.MissingOutcomeResolver} decides when to presume a crash.
  * </ol>
  * A reactive job takes the same steps for each subscription, through the

@@ -10,8 +10,8 @@ import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.LockRequest;
-import io.dlock.internal.job.Claim;
-import io.dlock.internal.job.ClaimedExecution;
+import io.dlock.internal.job.ClaimResult;
+import io.dlock.internal.job.ExecutionClaim;
 import io.dlock.internal.job.JobDefinition;
 import io.dlock.internal.job.JobInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
@@ -55,12 +55,13 @@ record ReactiveJobCall(JobInterceptor interceptor, JobDefinition job, MethodInvo
 		return Flux.deferContextual((context) -> {
 			String key = this.job.keyTemplate().evaluate(this.invocation.getArguments());
 			// Only a scheduled call blocks, on the scheduler's thread, for its claim.
-			Claim claim = isInJob(context) ? Claim.DIRECT : this.interceptor.claim(this.job, key, this.invocation);
-			ClaimedExecution execution = claim.execution();
-			if (execution != null) {
-				return runClaimed(execution, context);
+			ClaimResult result = isInJob(context) ? ClaimResult.DIRECT
+					: this.interceptor.claim(this.job, key, this.invocation);
+			ExecutionClaim claim = result.claim();
+			if (claim != null) {
+				return runClaimed(claim, context);
 			}
-			return claim.isScheduled() ? Flux.empty() : runIfFree(key);
+			return result.isScheduled() ? Flux.empty() : runIfFree(key);
 		});
 	}
 
@@ -73,11 +74,10 @@ record ReactiveJobCall(JobInterceptor interceptor, JobDefinition job, MethodInvo
 	 * Even a stream ignores its subscriber's cancellation here. Spring cancels as soon as
 	 * the application context begins to close, which would defeat a graceful shutdown.
 	 */
-	private Flux<Object> runClaimed(ClaimedExecution execution, ContextView subscriberContext) {
-		Flux<Object> run = LockedSubscription.holding(new DefaultLeaseGroup(List.of(execution.lease())),
-				execution::runAsPartOfJob,
-				(enclosing, leases, context) -> toWork(enclosing, leases, execution, context));
-		if (!execution.hasFixedDelay()) {
+	private Flux<Object> runClaimed(ExecutionClaim claim, ContextView subscriberContext) {
+		Flux<Object> run = LockedSubscription.holding(new DefaultLeaseGroup(List.of(claim.lease())),
+				claim::runAsPartOfJob, (enclosing, leases, context) -> toWork(enclosing, leases, claim, context));
+		if (!claim.hasFixedDelay()) {
 			return run;
 		}
 		// Spring would block its thread until the end, in order to measure the delay. The
@@ -100,9 +100,9 @@ record ReactiveJobCall(JobInterceptor interceptor, JobDefinition job, MethodInvo
 			});
 	}
 
-	private LockedWork<Object> toWork(CallContext enclosing, Admission leases, @Nullable ClaimedExecution execution,
+	private LockedWork<Object> toWork(CallContext enclosing, Admission leases, @Nullable ExecutionClaim claim,
 			ContextView context) {
-		return this.call.toWork(this.interceptor.createInvocation(this.job, enclosing, leases, execution), context);
+		return this.call.toWork(this.interceptor.createInvocation(this.job, enclosing, leases, claim), context);
 	}
 
 }

@@ -16,8 +16,8 @@ import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.core.LeaseControl;
-import io.dlock.internal.job.JobExecution;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord;
+import io.dlock.internal.job.ExecutionRecord.State;
 import io.dlock.internal.store.LockStore.Metadata;
 import io.micrometer.observation.ObservationRegistry;
 import org.jspecify.annotations.Nullable;
@@ -194,7 +194,7 @@ final class Worker {
 
 	private void recordFailure(Lease lease, Instant startTime, Duration uptime, Throwable failure) {
 		logger.error("{} failed. Releasing its lock so that any instance can restart it", this.definition, failure);
-		JobExecution execution = new JobExecution(startTime, startTime, uptime, this.registry.get().instanceId(),
+		ExecutionRecord execution = new ExecutionRecord(startTime, startTime, uptime, this.registry.get().instanceId(),
 				State.FAILED, 1, 0, failure.toString());
 		LeaseControl.of(lease)
 			.writeOnRelease(

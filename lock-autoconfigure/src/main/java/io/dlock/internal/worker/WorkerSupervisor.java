@@ -18,7 +18,7 @@ import io.dlock.internal.aop.LockAttributeSource;
 import io.dlock.internal.aop.LockedMethodValidator;
 import io.dlock.internal.aop.TargetBean;
 import io.dlock.internal.core.InternalRegistry;
-import io.dlock.internal.job.JobExecution;
+import io.dlock.internal.job.ExecutionRecord;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -207,12 +207,12 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 			.exceptionally((ex) -> new WorkerReport(name, worker.key(), null, List.of()));
 	}
 
-	private static List<JobExecution> parseFailures(@Nullable String metadata) {
+	private static List<ExecutionRecord> parseFailures(@Nullable String metadata) {
 		if (metadata == null) {
 			return List.of();
 		}
 		// The store prefixes metadata with the fencing token of its writer.
-		return JobExecution.parse(metadata.substring(metadata.indexOf(' ') + 1));
+		return ExecutionRecord.parse(metadata.substring(metadata.indexOf(' ') + 1));
 	}
 
 	/**
@@ -224,7 +224,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 	 * or the store is unavailable
 	 * @param failures the most recent failure, if any
 	 */
-	public record WorkerReport(String name, String key, @Nullable LockHolder holder, List<JobExecution> failures) {
+	public record WorkerReport(String name, String key, @Nullable LockHolder holder, List<ExecutionRecord> failures) {
 	}
 
 }

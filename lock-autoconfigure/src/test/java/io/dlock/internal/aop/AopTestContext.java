@@ -10,7 +10,7 @@ import java.util.function.Supplier;
 import io.dlock.event.LockEvent;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.InternalRegistry;
-import io.dlock.internal.job.Claim;
+import io.dlock.internal.job.ClaimResult;
 import io.dlock.internal.job.ExecutionClaimer;
 import io.dlock.internal.job.JobAnnotationParser;
 import io.dlock.internal.job.JobCatalog;
@@ -51,7 +51,7 @@ public final class AopTestContext {
 	public volatile Duration gracePeriod = Duration.ZERO;
 
 	/** The claim that is returned for calls of a job. */
-	public volatile Claim claim = Claim.DIRECT;
+	public volatile ClaimResult claim = ClaimResult.DIRECT;
 
 	private final Duration stopTimeout;
 

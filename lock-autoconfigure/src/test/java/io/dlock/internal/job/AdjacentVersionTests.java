@@ -12,7 +12,7 @@ import java.util.Set;
 import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.internal.fence.JdbcFence;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore.AcquireRequest;
@@ -242,10 +242,10 @@ class AdjacentVersionTests {
 		JobHistory history = JobHistory.parse(lock.metadata().get("report runs"));
 		assertThat(history.writerToken()).isEqualTo(TOKEN);
 		assertThat(history.executions()).hasSize(executions)
-			.startsWith(new JobExecution(NIGHT, NIGHT.plusMillis(12), null, "app:web-2", State.RUNNING, 1, 0, ""),
-					new JobExecution(NIGHT.minus(Duration.ofDays(1)), Instant.ofEpochMilli(1797818400011L),
+			.startsWith(new ExecutionRecord(NIGHT, NIGHT.plusMillis(12), null, "app:web-2", State.RUNNING, 1, 0, ""),
+					new ExecutionRecord(NIGHT.minus(Duration.ofDays(1)), Instant.ofEpochMilli(1797818400011L),
 							Duration.ofMinutes(1), "app:web-1", State.SUCCEEDED, 1, 0, "Started by ann"),
-					new JobExecution(NIGHT.minus(Duration.ofDays(2)), Instant.ofEpochMilli(1797732000009L),
+					new ExecutionRecord(NIGHT.minus(Duration.ofDays(2)), Instant.ofEpochMilli(1797732000009L),
 							Duration.ofMillis(5), "app:web-1", State.FAILED, 2, 3, "java.io.IOException: full"));
 		assertThat(history.executions().stream().skip(3)).allMatch((execution) -> execution.state() == State.CANCELLED);
 		assertThat(Objects.requireNonNull(JobCancellation.createMetadata(lock, "ann")).value()).contains("CANCELLING")

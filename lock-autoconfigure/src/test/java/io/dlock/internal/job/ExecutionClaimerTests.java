@@ -22,7 +22,7 @@ import io.dlock.annotation.MisfirePolicy;
 import io.dlock.history.ForwardingStore;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.RegistrySettings;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore;
@@ -88,7 +88,7 @@ class ExecutionClaimerTests {
 
 	@Test
 	void successIsNotRetriedAfterNetworkFault() {
-		ClaimedExecution execution = this.one.claim(null).orElseThrow();
+		ExecutionClaim execution = this.one.claim(null).orElseThrow();
 		this.one.disconnected = true;
 		end(execution);
 		assertThat(this.two.claim(null)).isEmpty();
@@ -115,7 +115,7 @@ class ExecutionClaimerTests {
 	/** Simulates a failover to a replica that has only the start of the execution. */
 	@Test
 	void pollWhenStoreHasLostOutcomeRestoresIt() {
-		ClaimedExecution execution = this.one.claim(null).orElseThrow();
+		ExecutionClaim execution = this.one.claim(null).orElseThrow();
 		String started = storedHistory();
 		end(execution);
 		Awaitility.await().until(() -> storedHistory().contains(State.SUCCEEDED.name()));
@@ -130,12 +130,12 @@ class ExecutionClaimerTests {
 	/** A deployment can both interrupt an execution and change its schedule. */
 	@Test
 	void interruptedExecutionIsRestartedAfterScheduleChange() {
-		ClaimedExecution execution = this.one.claim(null).orElseThrow();
+		ExecutionClaim execution = this.one.claim(null).orElseThrow();
 		execution.end(State.INTERRUPTED, "");
 		execution.lease().close();
 		for (String cron : List.of("0 0 0 1 1 *", "0 0 0 29 2 *")) {
 			this.two.schedule = Schedule.of(new FireTimes(new CronTrigger(cron)));
-			ClaimedExecution restarted = this.two.claim(null).orElseThrow();
+			ExecutionClaim restarted = this.two.claim(null).orElseThrow();
 			assertThat(restarted.execution().scheduledTime()).isEqualTo(execution.execution().scheduledTime());
 			restarted.end(State.INTERRUPTED, "");
 			restarted.lease().close();
@@ -158,7 +158,7 @@ class ExecutionClaimerTests {
 	@ParameterizedTest
 	@CsvSource({ "FAILED, CANCELLED", "INTERRUPTED, CANCELLED", "SUCCEEDED, SUCCEEDED" })
 	void executionThatEndsBeforeLearningOfCancellationIsNotRetried(State end, State recorded) {
-		ClaimedExecution execution = this.one.claim(null).orElseThrow();
+		ExecutionClaim execution = this.one.claim(null).orElseThrow();
 		assertThat(cancelJob()).isPresent();
 		execution.end(end, "");
 		execution.lease().close();
@@ -170,20 +170,20 @@ class ExecutionClaimerTests {
 	/** The work may ignore the interrupt and continue for hours. */
 	@Test
 	void cancelledExecutionIsCancellingUntilItEnds() {
-		ClaimedExecution execution = this.one.claim(null).orElseThrow();
+		ExecutionClaim execution = this.one.claim(null).orElseThrow();
 		assertThat(cancelJob()).isPresent();
 		for (Instance instance : List.of(this.one, this.two)) {
 			assertThat(instance.poll().history().executions()).singleElement()
-				.returns(State.CANCELLING, JobExecution::state);
+				.returns(State.CANCELLING, ExecutionRecord::state);
 		}
 		Instant cancelledAt = this.one.poll().history().executions().get(0).endedAt();
 		TestApplications.sleep(Duration.ofMillis(20));
 		end(execution, State.CANCELLED);
 		for (Instance instance : List.of(this.one, this.two)) {
 			assertThat(instance.poll().history().executions()).singleElement()
-				.returns(State.CANCELLED, JobExecution::state)
-				.returns(cancelledAt, JobExecution::endedAt)
-				.returns("Cancelled by ann", JobExecution::detail);
+				.returns(State.CANCELLED, ExecutionRecord::state)
+				.returns(cancelledAt, ExecutionRecord::endedAt)
+				.returns("Cancelled by ann", ExecutionRecord::detail);
 		}
 	}
 
@@ -193,7 +193,7 @@ class ExecutionClaimerTests {
 	 */
 	@Test
 	void cancelWhenStoreClockIsAheadDoesNotRunTimeAgain() {
-		ClaimedExecution execution = this.one.claim(null).orElseThrow();
+		ExecutionClaim execution = this.one.claim(null).orElseThrow();
 		assertThat(Operator.revoke(this.two.registry, "job", (lock) -> JobCancellation.createMetadata(
 				new LockStatus(lock.holder(), List.of(), lock.metadata(), lock.time().plus(HOUR.multipliedBy(4))),
 				"ann")))
@@ -205,17 +205,17 @@ class ExecutionClaimerTests {
 
 	@Test
 	void cancelWhenExecutionHasFailedAbandonsRetries() {
-		ClaimedExecution execution = this.one.claim(null).orElseThrow();
+		ExecutionClaim execution = this.one.claim(null).orElseThrow();
 		execution.end(State.FAILED, "full disk");
 		execution.lease().close();
 		assertThat(ExecutionPlanner.nextAttempt(this.two.poll().history().executions(), 1, JobPause.NONE)).isEqualTo(2);
 		assertThat(cancelJob()).as("the lock is free").isEmpty();
 		for (Instance instance : List.of(this.one, this.two)) {
-			List<JobExecution> runs = instance.poll().history().executions();
+			List<ExecutionRecord> runs = instance.poll().history().executions();
 			assertThat(ExecutionPlanner.nextAttempt(runs, 1, JobPause.NONE)).isZero();
 			assertThat(runs).singleElement()
-				.returns(State.ABANDONED, JobExecution::state)
-				.returns("full disk. Cancelled by ann", JobExecution::detail);
+				.returns(State.ABANDONED, ExecutionRecord::state)
+				.returns("full disk. Cancelled by ann", ExecutionRecord::detail);
 		}
 	}
 
@@ -226,11 +226,11 @@ class ExecutionClaimerTests {
 	/** The cancelled execution cleans up for longer than its lock is kept. */
 	@Test
 	void endDoesNotOverwriteLaterExecution() {
-		ClaimedExecution cancelled = this.one.claim("ann").orElseThrow();
+		ExecutionClaim cancelled = this.one.claim("ann").orElseThrow();
 		assertThat(cancelJob()).isPresent();
 		cancelled.lease().close();
 		Awaitility.await().until(() -> this.one.registry.holder("job").isEmpty());
-		ClaimedExecution later = this.one.claim("bob").orElseThrow();
+		ExecutionClaim later = this.one.claim("bob").orElseThrow();
 		cancelled.end(State.CANCELLED, "");
 		assertThat(this.one.poll().history().executions().get(0)).isEqualTo(later.execution());
 	}
@@ -316,7 +316,7 @@ class ExecutionClaimerTests {
 	void readDoesNotAffectNextExecution() {
 		JobTask task = this.one.task();
 		LockStatus status = this.one.registry.describe("job");
-		NextExecution next = this.one.claimer.repository().read(this.one.job, status).next(task);
+		ExecutionPlan next = this.one.claimer.repository().read(this.one.job, status).next(task);
 		assertThat(JobHistory.EMPTY.isDue(next, status.time())).isTrue();
 		assertThat(this.one.claim(null)).isPresent();
 	}
@@ -406,7 +406,7 @@ class ExecutionClaimerTests {
 	@Test
 	void endCountsSkippedTimes() {
 		this.one.schedule = Schedule.ofFixedRate(Duration.ofMillis(5));
-		ClaimedExecution execution = this.one.claim(null).orElseThrow();
+		ExecutionClaim execution = this.one.claim(null).orElseThrow();
 		TestApplications.sleep(Duration.ofMillis(20));
 		end(execution);
 		assertThat(this.one.claimer.repository().skippedCount("job")).isPositive();
@@ -417,9 +417,9 @@ class ExecutionClaimerTests {
 	void pausedJobOnlyRunsManually(CapturedOutput output) {
 		this.one.pause(true);
 		assertThat(this.two.claim(null)).isEmpty();
-		assertThat(this.two.poll().next(this.two.task())).isEqualTo(NextExecution.NEVER);
+		assertThat(this.two.poll().next(this.two.task())).isEqualTo(ExecutionPlan.NEVER);
 		assertThat(output).containsOnlyOnce("Job 'job' was paused by ann at 2");
-		ClaimedExecution execution = this.two.claim("bob").orElseThrow();
+		ExecutionClaim execution = this.two.claim("bob").orElseThrow();
 		execution.end(State.FAILED, "");
 		execution.lease().close();
 		assertThat(this.one.claim(null)).isEmpty();
@@ -466,14 +466,15 @@ class ExecutionClaimerTests {
 
 	@Test
 	void pauseDoesNotDiscardOutcomeOfRunningExecution() {
-		ClaimedExecution execution = this.one.claim(null).orElseThrow();
+		ExecutionClaim execution = this.one.claim(null).orElseThrow();
 		this.two.pause(true);
 		assertThat(this.one.poll().history().isRunning()).isTrue();
 		assertThat(execution.end(State.FAILED, "full disk")).as("not retried").isNull();
 		execution.lease().close();
 		Awaitility.await().until(() -> storedHistory().contains("full disk"));
 		this.two.pause(false);
-		assertThat(this.one.poll().history().executions()).singleElement().returns("full disk", JobExecution::detail);
+		assertThat(this.one.poll().history().executions()).singleElement()
+			.returns("full disk", ExecutionRecord::detail);
 	}
 
 	/** A failover can lose the latest writes, or the key can be deleted. */
@@ -489,12 +490,12 @@ class ExecutionClaimerTests {
 			.endsWith(" paused by ann");
 	}
 
-	private static void end(ClaimedExecution execution, State state) {
+	private static void end(ExecutionClaim execution, State state) {
 		execution.end(state, "");
 		execution.lease().close();
 	}
 
-	private static void end(ClaimedExecution execution) {
+	private static void end(ExecutionClaim execution) {
 		end(execution, State.SUCCEEDED);
 	}
 
@@ -558,7 +559,7 @@ class ExecutionClaimerTests {
 			this.claimer.repository().setPaused(this.job, paused, "ann");
 		}
 
-		Optional<ClaimedExecution> claim(@Nullable String user) {
+		Optional<ExecutionClaim> claim(@Nullable String user) {
 			return this.claimer.tryClaim(this.job, "job", new TaskFiring(task(), user, mock()));
 		}
 

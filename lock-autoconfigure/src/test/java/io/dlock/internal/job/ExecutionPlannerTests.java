@@ -138,7 +138,7 @@ class ExecutionPlannerTests {
 	@Test
 	void nextWhenExecutionCrashedMeasuresRetryDelayFromDetection() {
 		JobPolicy policy = new JobPolicy(3, Duration.ofMinutes(5), MisfirePolicy.SKIP);
-		NextExecution next = new ExecutionPlanner(schedule("cron"), policy, JobPause.NONE)
+		ExecutionPlan next = new ExecutionPlanner(schedule("cron"), policy, JobPause.NONE)
 			.next(history("FAILED 1 12:00 12:00 ?"), time("11:30"), time("12:31"), time("12:30"));
 		assertThat(next.dueAt()).isEqualTo(time("12:35"));
 	}
@@ -174,7 +174,7 @@ class ExecutionPlannerTests {
 		JobPause paused = new JobPause(true, time(resumed), "ann");
 		assertThat(new ExecutionPlanner(schedule(schedule), RETRY_AND_CATCH_UP, paused).next(history,
 				time(instanceStart), time(now)))
-			.isEqualTo(NextExecution.NEVER);
+			.isEqualTo(ExecutionPlan.NEVER);
 	}
 
 	@ParameterizedTest
@@ -193,7 +193,7 @@ class ExecutionPlannerTests {
 			String time) {
 		boolean catchesUp = policy.catchesUp() && schedule.equals("cron") && !history.executions().isEmpty();
 		Instant now = time(time);
-		NextExecution next = new ExecutionPlanner(schedule(schedule), policy, pause).next(history,
+		ExecutionPlan next = new ExecutionPlanner(schedule(schedule), policy, pause).next(history,
 				catchesUp ? Instant.EPOCH : time(since), now);
 		return history.isDue(next, now)
 				? "run " + text(next.scheduledTime()) + ((next.attempt() > 1) ? " #" + next.attempt() : "")

@@ -3,7 +3,7 @@ package io.dlock.internal.job;
 import java.time.Duration;
 import java.time.Instant;
 
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -56,7 +56,7 @@ class JobHistoryTests {
 	@Test
 	void withStartedRetainsTenExecutionsAndLatestSuccess() {
 		JobHistory history = history("SUCCEEDED 1 12:00");
-		JobExecution success = history.executions().get(0);
+		ExecutionRecord success = history.executions().get(0);
 		for (int i = 0; i < 20; i++) {
 			history = ended(history.withStarted(manual(i), Instant.ofEpochMilli(i), "a", "Started by ann"),
 					Duration.ofMillis(i), State.FAILED, "full disk");
@@ -87,8 +87,8 @@ class JobHistoryTests {
 		return history.withLatest(history.executions().get(0).with(state, duration, detail));
 	}
 
-	private static NextExecution manual(long time) {
-		return new NextExecution(Instant.ofEpochMilli(time), Instant.ofEpochMilli(time), 0);
+	private static ExecutionPlan manual(long time) {
+		return new ExecutionPlan(Instant.ofEpochMilli(time), Instant.ofEpochMilli(time), 0);
 	}
 
 }

@@ -11,7 +11,7 @@ import java.util.function.Consumer;
 
 import io.dlock.annotation.SingletonJob;
 import io.dlock.context.CurrentJob;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
@@ -199,11 +199,11 @@ class JobOutageTests {
 	}
 
 	private @Nullable List<State> states(String job) {
-		List<JobExecution> executions = executions(job);
-		return (executions != null) ? executions.stream().map(JobExecution::state).toList() : null;
+		List<ExecutionRecord> executions = executions(job);
+		return (executions != null) ? executions.stream().map(ExecutionRecord::state).toList() : null;
 	}
 
-	private @Nullable List<JobExecution> executions(String job) {
+	private @Nullable List<ExecutionRecord> executions(String job) {
 		return this.observer.describe()
 			.stream()
 			.filter((status) -> status.name().equals(job))

@@ -5,7 +5,7 @@ import java.time.Instant;
 import java.util.List;
 
 import io.dlock.annotation.MisfirePolicy;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -63,7 +63,7 @@ class JobPollerTests {
 
 	@Test
 	void failureIsNotProblemWhileItIsRetried() {
-		JobExecution first = execution(1, 1, State.FAILED);
+		ExecutionRecord first = execution(1, 1, State.FAILED);
 		poll(1, null, first);
 		poll(1, null, execution(1, 2, State.RUNNING), first);
 		poll(1, null, execution(1, 2, State.CANCELLED), first);
@@ -89,7 +89,7 @@ class JobPollerTests {
 	@Test
 	void lastSuccessIsRetainedWhileJobFails() {
 		assertThat(this.poller.lastSuccess("invoices")).isNaN();
-		poll((JobExecution[]) null);
+		poll((ExecutionRecord[]) null);
 		assertThat(this.poller.lastSuccess("invoices")).as("unavailable").isNaN();
 		poll(execution(1, State.FAILED), execution(0, State.SUCCEEDED));
 		assertThat(this.poller.lastSuccess("invoices")).isEqualTo((double) NIGHT.plusSeconds(60).getEpochSecond());
@@ -120,11 +120,11 @@ class JobPollerTests {
 		assertThat(output).contains("ERROR").contains("bug");
 	}
 
-	private void poll(JobExecution @Nullable ... executions) {
+	private void poll(ExecutionRecord @Nullable ... executions) {
 		poll(0, null, executions);
 	}
 
-	private void poll(int maxRetries, @Nullable Instant overdueSince, JobExecution @Nullable ... executions) {
+	private void poll(int maxRetries, @Nullable Instant overdueSince, ExecutionRecord @Nullable ... executions) {
 		boolean retryPending = executions != null && ExecutionPlanner.nextAttempt(List.of(executions), maxRetries,
 				(this.pause != null) ? this.pause : JobPause.NONE) > 0;
 		JobReport job = new JobReport("invoices", "invoices", "every PT24H",
@@ -134,13 +134,13 @@ class JobPollerTests {
 		this.poller.poll();
 	}
 
-	private static JobExecution execution(int day, State state) {
+	private static ExecutionRecord execution(int day, State state) {
 		return execution(day, 1, state);
 	}
 
-	private static JobExecution execution(int day, int attempt, State state) {
+	private static ExecutionRecord execution(int day, int attempt, State state) {
 		Instant time = NIGHT.plus(Duration.ofDays(day));
-		return new JobExecution(time, time, Duration.ofMinutes(1), "web-1", state, attempt, 0, "");
+		return new ExecutionRecord(time, time, Duration.ofMinutes(1), "web-1", state, attempt, 0, "");
 	}
 
 }

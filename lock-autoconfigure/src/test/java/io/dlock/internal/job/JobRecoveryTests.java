@@ -167,8 +167,8 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 		await().until(() -> server.hasLock("interruptible"));
 		await().until(() -> status(stopped).executions().size() == 1);
 		stopped.close();
-		assertThat(status(start(InterruptibleJob.class)).executions()).extracting(JobExecution::state)
-			.containsExactly(JobExecution.State.INTERRUPTED);
+		assertThat(status(start(InterruptibleJob.class)).executions()).extracting(ExecutionRecord::state)
+			.containsExactly(ExecutionRecord.State.INTERRUPTED);
 		assertThat(output).containsOnlyOnce("will not be retried")
 			.containsPattern("WARN .* Job 'interruptible' was interrupted.*maxRetries");
 	}

@@ -203,7 +203,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	void deniedExecutionIsRecordedAsFailure() {
 		JobOperations jobs = start(Duration.ZERO, ForbiddenJob.class).bean(JobOperations.class);
 		await().untilAsserted(() -> assertThat(jobs.describe()).flatMap(JobReport::executions)
-			.extracting(JobExecution::detail)
+			.extracting(ExecutionRecord::detail)
 			.contains("org.springframework.security.authorization.AuthorizationDeniedException: Access Denied"));
 	}
 

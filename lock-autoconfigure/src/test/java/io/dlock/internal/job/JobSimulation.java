@@ -15,7 +15,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.scheduling.support.CronTrigger;
@@ -222,7 +222,7 @@ final class JobSimulation {
 
 		/** After a clock correction, the token can be lower than the stored one. */
 		private void write(long version, JobHistory updated) {
-			List<JobExecution> executions = updated.executions();
+			List<ExecutionRecord> executions = updated.executions();
 			this.history = new JobHistory(version, (JobSimulation.this.bug == Bug.DROPS_LATEST_EXECUTION)
 					? executions.subList(1, executions.size()) : executions);
 		}
@@ -368,7 +368,7 @@ final class JobSimulation {
 			history.executions().stream().limit(1).forEach(this::isNew);
 			boolean manual = chaos();
 			boolean catchesUp = JobSimulation.this.policy.catchesUp() && this.schedule.fireTimes() != null;
-			NextExecution next = manual ? ExecutionPlanner.manual(history, time)
+			ExecutionPlan next = manual ? ExecutionPlanner.manual(history, time)
 					: new ExecutionPlanner(this.schedule, JobSimulation.this.policy, JobPause.NONE).next(history,
 							time.minusSeconds(now - (catchesUp ? 0 : this.downUntil)), time);
 			if (!history.isDue(next, time.plusSeconds(1))) {
@@ -384,7 +384,7 @@ final class JobSimulation {
 		}
 
 		/** Manual executions and those from a wrong clock always count as new. */
-		private boolean isNew(JobExecution execution) {
+		private boolean isNew(ExecutionRecord execution) {
 			return execution.attempt() == 0
 					|| execution.scheduledTime().isAfter(JobSimulation.this.store.time().plusSeconds(1))
 					|| this.seen.add(time(execution));
@@ -397,7 +397,7 @@ final class JobSimulation {
 			}
 		}
 
-		private static int time(JobExecution execution) {
+		private static int time(ExecutionRecord execution) {
 			return (int) execution.scheduledTime().getEpochSecond();
 		}
 
@@ -413,7 +413,7 @@ final class JobSimulation {
 				return;
 			}
 			long token = store.acquire(claim);
-			JobExecution execution = claim.executions().get(0);
+			ExecutionRecord execution = claim.executions().get(0);
 			log(this.id + " claims " + time(execution) + ": " + token);
 			if (token != 0 && chance(0.05)) {
 				log("The response is lost");
@@ -454,7 +454,7 @@ final class JobSimulation {
 
 		private void end(JobHistory started, State state) {
 			this.started = null;
-			JobExecution execution = started.executions().get(0);
+			ExecutionRecord execution = started.executions().get(0);
 			int now = JobSimulation.this.now;
 			if (state == State.SUCCEEDED) {
 				JobSimulation.this.succeeded.add(time(execution));

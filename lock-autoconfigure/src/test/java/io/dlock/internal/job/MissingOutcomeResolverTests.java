@@ -14,7 +14,7 @@ import io.dlock.history.ForwardingStore;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.ManualTimer;
 import io.dlock.internal.core.RegistrySettings;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.LockStore.Metadata;
@@ -82,7 +82,7 @@ class MissingOutcomeResolverTests {
 		this.backoff = Duration.ofSeconds(backoff);
 		Instance runner = start("runner");
 		Instance observer = start("observer");
-		ClaimedExecution execution = runner.claim().orElseThrow();
+		ExecutionClaim execution = runner.claim().orElseThrow();
 		this.instances.forEach(Instance::disconnect);
 		end(execution, State.SUCCEEDED);
 		advanceClock(outage);
@@ -100,7 +100,7 @@ class MissingOutcomeResolverTests {
 	void instanceThatStartsAfterOutageWaitsForOutcome(int backoff, int lag) {
 		this.backoff = Duration.ofSeconds(backoff);
 		Instance runner = start("runner");
-		ClaimedExecution execution = runner.claim().orElseThrow();
+		ExecutionClaim execution = runner.claim().orElseThrow();
 		runner.disconnect();
 		end(execution, State.SUCCEEDED);
 		advanceClock(40);
@@ -198,13 +198,13 @@ class MissingOutcomeResolverTests {
 		this.schedule = Schedule.ofFixedRate(Duration.ofSeconds(2));
 		Instance runner = start("runner");
 		Instance observer = start("observer");
-		ClaimedExecution execution = runner.claim().orElseThrow();
+		ExecutionClaim execution = runner.claim().orElseThrow();
 		this.instances.forEach(Instance::disconnect);
 		end(execution, State.SUCCEEDED);
 		advanceClock(12);
 		observer.reconnect();
 		assertWaitsFor(observer, 2);
-		ClaimedExecution next = observer.claim().orElseThrow();
+		ExecutionClaim next = observer.claim().orElseThrow();
 		assertThat(next.execution().attempt()).isOne();
 		runner.reconnect();
 		advanceClock(5);
@@ -220,7 +220,7 @@ class MissingOutcomeResolverTests {
 	void lateOutcomeCorrectsPresumedCrash() {
 		Instance runner = start("runner");
 		Instance observer = start("observer");
-		ClaimedExecution execution = runner.claim().orElseThrow();
+		ExecutionClaim execution = runner.claim().orElseThrow();
 		runner.disconnect();
 		end(execution, State.SUCCEEDED);
 		advanceClock(11);
@@ -235,7 +235,7 @@ class MissingOutcomeResolverTests {
 	void pauseDuringWaitDoesNotDiscardOutcome() {
 		Instance runner = start("runner");
 		Instance observer = start("observer");
-		ClaimedExecution execution = runner.claim().orElseThrow();
+		ExecutionClaim execution = runner.claim().orElseThrow();
 		runner.disconnect();
 		end(execution, State.SUCCEEDED);
 		advanceClock(11);
@@ -259,7 +259,7 @@ class MissingOutcomeResolverTests {
 	@Test
 	void cancellationAfterMaxHoldPreventsRetry() {
 		Instance observer = start("observer");
-		ClaimedExecution execution = exceedMaxHold(observer);
+		ExecutionClaim execution = exceedMaxHold(observer);
 		observer.cancel();
 		end(execution, State.FAILED);
 		advanceClock(30);
@@ -274,9 +274,9 @@ class MissingOutcomeResolverTests {
 		assertThat(observer.states()).containsExactly(State.ABANDONED);
 	}
 
-	private ClaimedExecution exceedMaxHold(Instance observer) {
+	private ExecutionClaim exceedMaxHold(Instance observer) {
 		this.options = LockOptions.defaults().withMaxHold(Duration.ofSeconds(15));
-		ClaimedExecution execution = start("runner").claim().orElseThrow();
+		ExecutionClaim execution = start("runner").claim().orElseThrow();
 		advanceClock(16);
 		await().until(() -> observer.states().equals(List.of(State.FAILED)));
 		return execution;
@@ -310,7 +310,7 @@ class MissingOutcomeResolverTests {
 	void executionThatIsCancelledAndPausedReachesFinalState(State end, int seconds, State expected) {
 		Instance runner = start("runner");
 		Instance observer = start("observer");
-		ClaimedExecution execution = runner.claim().orElseThrow();
+		ExecutionClaim execution = runner.claim().orElseThrow();
 		runner.disconnect();
 		observer.cancel();
 		end(execution, end);
@@ -327,7 +327,7 @@ class MissingOutcomeResolverTests {
 	void cancelledExecutionReachesFinalStateAfterNextOneHasStarted(State end) {
 		Instance runner = start("runner");
 		Instance observer = start("observer");
-		ClaimedExecution execution = runner.claim().orElseThrow();
+		ExecutionClaim execution = runner.claim().orElseThrow();
 		observer.cancel();
 		advanceClock(11);
 		end(observer.claim("ann").orElseThrow(), State.SUCCEEDED);
@@ -361,7 +361,7 @@ class MissingOutcomeResolverTests {
 	private void assertWaitsFor(Instance observer, int seconds) {
 		for (int second = 0; second < seconds; second++) {
 			StoredJobState state = observer.poll();
-			assertThat(state.history().executions()).extracting(JobExecution::state).containsExactly(State.UNKNOWN);
+			assertThat(state.history().executions()).extracting(ExecutionRecord::state).containsExactly(State.UNKNOWN);
 			assertThat(state.firstDueTime(observer.task)).as("not overdue").isAfter(state.now());
 			assertThat(observer.claim()).isEmpty();
 			advanceClock(1);
@@ -373,7 +373,7 @@ class MissingOutcomeResolverTests {
 		runner.disconnect();
 	}
 
-	private static void end(ClaimedExecution execution, State state) {
+	private static void end(ExecutionClaim execution, State state) {
 		execution.end(state, "");
 		execution.lease().close();
 	}
@@ -419,11 +419,11 @@ class MissingOutcomeResolverTests {
 			this.claimer = new ExecutionClaimer(() -> this.registry);
 		}
 
-		Optional<ClaimedExecution> claim() {
+		Optional<ExecutionClaim> claim() {
 			return claim(null);
 		}
 
-		Optional<ClaimedExecution> claim(@Nullable String user) {
+		Optional<ExecutionClaim> claim(@Nullable String user) {
 			return this.claimer.tryClaim(this.job, KEY, new TaskFiring(this.task, user, mock()));
 		}
 
@@ -434,7 +434,7 @@ class MissingOutcomeResolverTests {
 		}
 
 		List<State> states() {
-			return poll().history().executions().stream().map(JobExecution::state).toList();
+			return poll().history().executions().stream().map(ExecutionRecord::state).toList();
 		}
 
 		void pause() {

@@ -11,7 +11,7 @@ import io.dlock.annotation.WithLock;
 import io.dlock.context.CurrentJob;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.aop.AopTestContext;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -73,10 +73,10 @@ class NestedCallTests {
 
 	@Test
 	void nestedCallsSeeScheduledExecution() {
-		ClaimedExecution run = mock();
+		ExecutionClaim run = mock();
 		given(run.lease()).willReturn(this.context.locks.registry().obtain("job").tryAcquire().orElseThrow());
-		given(run.execution()).willReturn(new JobExecution(TIME, TIME, null, "one", State.RUNNING, 2, 0, ""));
-		this.context.claim = new Claim(true, run);
+		given(run.execution()).willReturn(new ExecutionRecord(TIME, TIME, null, "one", State.RUNNING, 2, 0, ""));
+		this.context.claim = new ClaimResult(true, run);
 		this.methods.job(this::recordAtEachLevel);
 		assertThat(this.seen).hasSize(3).containsOnly(TIME + " 2");
 	}

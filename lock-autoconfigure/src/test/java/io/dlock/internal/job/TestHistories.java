@@ -8,7 +8,7 @@ import java.time.ZoneOffset;
 import java.util.List;
 import java.util.stream.Stream;
 
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,18 +26,18 @@ final class TestHistories {
 		return (executions == null) ? JobHistory.EMPTY : new JobHistory(0, executions(executions));
 	}
 
-	static List<JobExecution> executions(String text) {
+	static List<ExecutionRecord> executions(String text) {
 		return Stream.of(text.split("; ", -1)).map(TestHistories::execution).toList();
 	}
 
-	private static JobExecution execution(String text) {
+	private static ExecutionRecord execution(String text) {
 		String[] parts = text.split(" ", -1);
 		State state = State.valueOf(parts[0]);
 		Instant time = time(parts[2]);
 		Instant start = (parts.length > 3) ? time(parts[3]) : time;
 		boolean endUnknown = state == State.RUNNING || parts[parts.length - 1].equals("?");
 		Duration duration = endUnknown ? null : Duration.between(start, (parts.length > 4) ? time(parts[4]) : start);
-		return new JobExecution(time, start, duration, "a", state, Integer.parseInt(parts[1]), 0, "");
+		return new ExecutionRecord(time, start, duration, "a", state, Integer.parseInt(parts[1]), 0, "");
 	}
 
 	/** Returns a time on an arbitrary day. */

@@ -10,8 +10,8 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.context.CurrentJob;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.job.JobExecution;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord;
+import io.dlock.internal.job.ExecutionRecord.State;
 import io.dlock.internal.job.JobOperations;
 import io.dlock.internal.job.JobReport;
 import io.dlock.internal.testsupport.InMemoryLocks;
@@ -159,7 +159,8 @@ class ReactiveJobTests {
 	}
 
 	private void awaitLatest(State state) {
-		await().until(() -> status().executions().stream().findFirst().map(JobExecution::state).orElse(null) == state);
+		await()
+			.until(() -> status().executions().stream().findFirst().map(ExecutionRecord::state).orElse(null) == state);
 	}
 
 	/** Waits until the scheduler has run tasks that are as far apart as the triggers. */

@@ -17,8 +17,8 @@ import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.aop.AopTestContext;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.InternalRegistry;
-import io.dlock.internal.job.JobExecution;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord;
+import io.dlock.internal.job.ExecutionRecord.State;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.internal.worker.WorkerSupervisor.WorkerReport;
 import io.dlock.testing.EventRecorder;
@@ -242,8 +242,8 @@ class SingletonWorkerTests {
 		WorkerReport worker = first.bean(WorkerSupervisor.class).describe((DefaultLockRegistry) first.locks()).get(0);
 		assertThat(worker.holder().instanceId()).isEqualTo(second.locks().instanceId());
 		assertThat(worker.failures()).singleElement()
-			.returns(first.locks().instanceId(), JobExecution::instanceId)
-			.returns("java.lang.IllegalStateException: no feed", JobExecution::detail);
+			.returns(first.locks().instanceId(), ExecutionRecord::instanceId)
+			.returns("java.lang.IllegalStateException: no feed", ExecutionRecord::detail);
 		second.close();
 		this.work.awaitCall(3);
 		assertThat(isRunning(first)).isTrue();

@@ -25,7 +25,7 @@ import org.springframework.util.StringUtils;
  * @param skipped how many scheduled times were skipped because it was still running
  * @param detail why it failed, and who started or cancelled it; may be empty
  */
-public record JobExecution(Instant scheduledTime, Instant startedAt, @Nullable Duration duration, String instanceId,
+public record ExecutionRecord(Instant scheduledTime, Instant startedAt, @Nullable Duration duration, String instanceId,
 		State state, int attempt, int skipped, String detail) {
 
 	/**
@@ -41,7 +41,7 @@ public record JobExecution(Instant scheduledTime, Instant startedAt, @Nullable D
 	private static final int MAX_DETAIL_LENGTH = 500;
 
 	/** Creates a record with millisecond precision and a short, single-line detail. */
-	public JobExecution {
+	public ExecutionRecord {
 		scheduledTime = scheduledTime.truncatedTo(ChronoUnit.MILLIS);
 		startedAt = startedAt.truncatedTo(ChronoUnit.MILLIS);
 		detail = StringUtils.truncate(detail.replaceAll("\\s+", " "), MAX_DETAIL_LENGTH);
@@ -51,11 +51,11 @@ public record JobExecution(Instant scheduledTime, Instant startedAt, @Nullable D
 	 * Parses lines in the format of {@link #format()}. Other lines are ignored, so later
 	 * versions can add new kinds.
 	 */
-	public static List<JobExecution> parse(String text) {
-		return text.lines().filter(LINE.asMatchPredicate()).map(JobExecution::parseLine).toList();
+	public static List<ExecutionRecord> parse(String text) {
+		return text.lines().filter(LINE.asMatchPredicate()).map(ExecutionRecord::parseLine).toList();
 	}
 
-	private static JobExecution parseLine(String line) {
+	private static ExecutionRecord parseLine(String line) {
 		String[] fields = line.split(" ", 8);
 		Instant scheduledTime = Instant.ofEpochMilli(Long.parseLong(fields[0]));
 		Instant startedAt = Instant.ofEpochMilli(Long.parseLong(fields[1]));
@@ -63,7 +63,7 @@ public record JobExecution(Instant scheduledTime, Instant startedAt, @Nullable D
 		State state = State.parse(fields[3], duration != null);
 		int attempt = Integer.parseInt(fields[4]);
 		int skipped = Integer.parseInt(fields[5]);
-		return new JobExecution(scheduledTime, startedAt, duration, fields[6], state, attempt, skipped, fields[7]);
+		return new ExecutionRecord(scheduledTime, startedAt, duration, fields[6], state, attempt, skipped, fields[7]);
 	}
 
 	/** Returns this execution in its stored, single-line format. */
@@ -81,17 +81,17 @@ public record JobExecution(Instant scheduledTime, Instant startedAt, @Nullable D
 	/**
 	 * Returns a copy with another state and duration, and with text added to the detail.
 	 */
-	public JobExecution with(State state, @Nullable Duration duration, String addedDetail) {
+	public ExecutionRecord with(State state, @Nullable Duration duration, String addedDetail) {
 		String detail = Stream.of(this.detail, addedDetail)
 			.filter(StringUtils::hasLength)
 			.collect(Collectors.joining(". "));
-		return new JobExecution(this.scheduledTime, this.startedAt, duration, this.instanceId, state, this.attempt,
+		return new ExecutionRecord(this.scheduledTime, this.startedAt, duration, this.instanceId, state, this.attempt,
 				this.skipped, detail);
 	}
 
 	/** Returns a copy with another number of skipped times. */
-	public JobExecution withSkipped(int skipped) {
-		return new JobExecution(this.scheduledTime, this.startedAt, this.duration, this.instanceId, this.state,
+	public ExecutionRecord withSkipped(int skipped) {
+		return new ExecutionRecord(this.scheduledTime, this.startedAt, this.duration, this.instanceId, this.state,
 				this.attempt, skipped, this.detail);
 	}
 

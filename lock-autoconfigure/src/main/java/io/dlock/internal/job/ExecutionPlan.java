@@ -3,16 +3,16 @@ package io.dlock.internal.job;
 import java.time.Instant;
 
 /**
- * The execution that a job is to run next.
+ * The plan for a job's next execution.
  *
  * @param dueAt the earliest time at which it may start
  * @param scheduledTime the time for which it runs, which a retry shares with the attempt
  * that failed
  * @param attempt the attempt number, starting at 1, or 0 for a manual execution
  */
-record NextExecution(Instant dueAt, Instant scheduledTime, int attempt) {
+record ExecutionPlan(Instant dueAt, Instant scheduledTime, int attempt) {
 
 	/** Indicates that the job is paused or that its schedule has no further times. */
-	static final NextExecution NEVER = new NextExecution(Instant.MAX, Instant.MAX, 1);
+	static final ExecutionPlan NEVER = new ExecutionPlan(Instant.MAX, Instant.MAX, 1);
 
 }

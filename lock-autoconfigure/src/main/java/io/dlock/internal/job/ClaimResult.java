@@ -7,14 +7,14 @@ import org.jspecify.annotations.Nullable;
  *
  * @param isScheduled whether the call is a scheduled one, which is skipped unless an
  * execution was claimed
- * @param execution the claimed execution, or {@code null}
+ * @param claim the claim on the execution, or {@code null}
  */
-public record Claim(boolean isScheduled, @Nullable ClaimedExecution execution) {
+public record ClaimResult(boolean isScheduled, @Nullable ExecutionClaim claim) {
 
 	/** A direct call, which runs if the job's lock is free. */
-	public static final Claim DIRECT = new Claim(false, null);
+	public static final ClaimResult DIRECT = new ClaimResult(false, null);
 
 	/** A scheduled call for which this instance has nothing to run. */
-	static final Claim SKIPPED = new Claim(true, null);
+	static final ClaimResult SKIPPED = new ClaimResult(true, null);
 
 }

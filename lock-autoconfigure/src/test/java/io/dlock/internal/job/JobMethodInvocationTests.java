@@ -19,7 +19,7 @@ import io.dlock.internal.aop.LockedInvocation;
 import io.dlock.internal.aop.MethodLockContract.BlockingWork;
 import io.dlock.internal.aop.ResultType;
 import io.dlock.internal.aop.ResultType.Methods;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -44,11 +44,11 @@ import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.verify;
 
 /**
- * Tests for {@link JobInvocation}, including what it inherits from
+ * Tests for {@link JobMethodInvocation}, including what it inherits from
  * {@link LockedInvocation}.
  */
 @ExtendWith(OutputCaptureExtension.class)
-class JobInvocationTests {
+class JobMethodInvocationTests {
 
 	private static final Duration TIMEOUT = AopTestContext.TIMEOUT;
 
@@ -135,7 +135,7 @@ class JobInvocationTests {
 			Awaitility.await()
 				.until(() -> output.toString()
 					.contains(
-							"Job 'jobInvocationTests.Jobs.run(Runnable)' is still running 10 seconds after it was interrupted"));
+							"Job 'jobMethodInvocationTests.Jobs.run(Runnable)' is still running 10 seconds after it was interrupted"));
 		}));
 		assertThat(interrupts.get(1) - interrupts.get(0)).isGreaterThan(9_000_000_000L);
 	}
@@ -208,7 +208,7 @@ class JobInvocationTests {
 	void recordedStateReflectsLossReasonOfLease(LossReason reason, State expected) {
 		Lease lease = mock();
 		willThrow(new LockLostException("work", 1, reason, Instant.now())).given(lease).assertHeld();
-		ClaimedExecution execution = schedule(lease);
+		ExecutionClaim execution = schedule(lease);
 		assertThatExceptionOfType(LockLostException.class).isThrownBy(this.jobs::assertingLock);
 		verify(execution).end(eq(expected), any());
 	}
@@ -239,7 +239,7 @@ class JobInvocationTests {
 	@ParameterizedTest
 	@EnumSource
 	void executionFailsIfItsObservationCannotStart(ResultType resultType) {
-		ClaimedExecution execution = schedule(this.context.locks.registry().obtain("work").tryAcquire().orElseThrow());
+		ExecutionClaim execution = schedule(this.context.locks.registry().obtain("work").tryAcquire().orElseThrow());
 		this.context.observationLookup = () -> {
 			throw new IllegalStateException("No registry");
 		};
@@ -252,7 +252,7 @@ class JobInvocationTests {
 	@ParameterizedTest
 	@EnumSource
 	void noRetryExceptionAbandonsExecution(ResultType resultType) {
-		ClaimedExecution execution = schedule(this.context.locks.registry().obtain("work").tryAcquire().orElseThrow());
+		ExecutionClaim execution = schedule(this.context.locks.registry().obtain("work").tryAcquire().orElseThrow());
 		Methods methods = this.context.beans.getBean(SingletonJobTests.OneKey.class);
 		assertThatIllegalStateException().isThrownBy(() -> resultType.call(methods, () -> {
 			throw new IllegalStateException(new NoRetryException("The file cannot be read"));
@@ -261,12 +261,12 @@ class JobInvocationTests {
 	}
 
 	/** Makes the next call of a job a scheduled execution with the given lease. */
-	private ClaimedExecution schedule(Lease lease) {
-		ClaimedExecution execution = mock();
+	private ExecutionClaim schedule(Lease lease) {
+		ExecutionClaim execution = mock();
 		given(execution.lease()).willReturn(lease);
 		given(execution.execution())
-			.willReturn(new JobExecution(Instant.now(), Instant.now(), null, "one", State.RUNNING, 1, 0, ""));
-		this.context.claim = new Claim(true, execution);
+			.willReturn(new ExecutionRecord(Instant.now(), Instant.now(), null, "one", State.RUNNING, 1, 0, ""));
+		this.context.claim = new ClaimResult(true, execution);
 		return execution;
 	}
 

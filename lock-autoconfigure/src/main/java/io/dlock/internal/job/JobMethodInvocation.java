@@ -13,20 +13,20 @@ import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.CallContext.JobAttempt;
 import io.dlock.internal.core.LeaseControl;
 import io.dlock.internal.job.ExecutionLogger.FinishedExecution;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import io.micrometer.observation.ObservationRegistry;
 import org.jspecify.annotations.Nullable;
 
 /**
  * One invocation of a job whose lock has been acquired. When the work has completed, it
- * passes the outcome to the {@link ClaimedExecution}, if there is one, and logs it.
+ * passes the outcome to the {@link ExecutionClaim}, if there is one, and logs it.
  */
-final class JobInvocation extends LockedInvocation {
+final class JobMethodInvocation extends LockedInvocation {
 
 	private final JobDefinition job;
 
-	/** The claimed execution, or {@code null} for a direct call. */
-	private final @Nullable ClaimedExecution claimed;
+	/** The claim on the execution, or {@code null} for a direct call. */
+	private final @Nullable ExecutionClaim claim;
 
 	private final ExecutionLogger executionLogger;
 
@@ -35,21 +35,20 @@ final class JobInvocation extends LockedInvocation {
 	/** When the failed execution will be retried, or {@code null}. */
 	private volatile @Nullable Instant retryTime;
 
-	JobInvocation(JobDefinition job, @Nullable CallContext outer, Admission admission,
-			@Nullable ClaimedExecution claimed, ExecutionLogger executionLogger,
+	JobMethodInvocation(JobDefinition job, @Nullable CallContext outer, Admission admission,
+			@Nullable ExecutionClaim claim, ExecutionLogger executionLogger,
 			Supplier<ObservationRegistry> observationRegistry) {
-		super(job, admission, admission.createContext(outer, startedAttempt(claimed, outer)), "dlock.job.run",
+		super(job, admission, admission.createContext(outer, startedAttempt(claim, outer)), "dlock.job.run",
 				observationRegistry);
 		this.job = job;
-		this.claimed = claimed;
+		this.claim = claim;
 		this.executionLogger = executionLogger;
 	}
 
 	/** Returns {@code null} if the call is part of an enclosing job. */
-	private static @Nullable JobAttempt startedAttempt(@Nullable ClaimedExecution claimed,
-			@Nullable CallContext outer) {
-		if (claimed != null) {
-			JobExecution execution = claimed.execution();
+	private static @Nullable JobAttempt startedAttempt(@Nullable ExecutionClaim claim, @Nullable CallContext outer) {
+		if (claim != null) {
+			ExecutionRecord execution = claim.execution();
 			// A manual execution is recorded as attempt 0.
 			return new JobAttempt(execution.scheduledTime(), Math.max(1, execution.attempt()));
 		}
@@ -59,11 +58,11 @@ final class JobInvocation extends LockedInvocation {
 
 	@Override
 	protected void onCompletion(@Nullable Throwable failure, @Nullable LossReason lossReason, boolean stopped) {
-		boolean shuttingDown = this.claimed != null && this.claimed.isStopping();
+		boolean shuttingDown = this.claim != null && this.claim.isStopping();
 		ExecutionOutcome outcome = new ExecutionOutcome(failure, lossReason, stopped, shuttingDown);
 		State state = outcome.state();
-		if (this.claimed != null) {
-			this.retryTime = this.claimed.end(state, outcome.detail());
+		if (this.claim != null) {
+			this.retryTime = this.claim.end(state, outcome.detail());
 		}
 		Lease lease = context().leases().leases().get(0);
 		log(outcome, lease);
@@ -74,7 +73,7 @@ final class JobInvocation extends LockedInvocation {
 	}
 
 	private void log(ExecutionOutcome outcome, Lease lease) {
-		JobExecution execution = (this.claimed != null) ? this.claimed.execution() : null;
+		ExecutionRecord execution = (this.claim != null) ? this.claim.execution() : null;
 		Instant scheduledTime = Objects.requireNonNull(context().job()).scheduledTime();
 		Duration duration = Duration.ofNanos(System.nanoTime() - this.startNanos);
 		this.executionLogger.log(new FinishedExecution(this.job, execution, scheduledTime, lease.fencingToken(),

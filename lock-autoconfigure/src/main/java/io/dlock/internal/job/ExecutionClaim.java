@@ -8,14 +8,14 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import io.dlock.Lease;
 import io.dlock.LossReason;
 import io.dlock.internal.core.LeaseControl;
-import io.dlock.internal.job.JobExecution.State;
+import io.dlock.internal.job.ExecutionRecord.State;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An execution that this instance has claimed. Records its outcome and schedules its
- * retry.
+ * This instance's claim on an execution. Records the execution's outcome and schedules
+ * its retry.
  *
  * @param history the history as claimed, with this execution as the latest one
  * @param readAtNanos the value of {@link System#nanoTime()} when the store reported the
@@ -23,18 +23,18 @@ import org.slf4j.LoggerFactory;
  * @param interruptionLogged whether the interruption has been logged, which both the loss
  * of the lock and the end of the work can cause
  */
-public record ClaimedExecution(JobStateRepository repository, JobDefinition job, JobTask task, Lease lease,
+public record ExecutionClaim(JobStateRepository repository, JobDefinition job, JobTask task, Lease lease,
 		JobHistory history, long readAtNanos, AtomicBoolean interruptionLogged) {
 
-	private static final Logger logger = LoggerFactory.getLogger(ClaimedExecution.class);
+	private static final Logger logger = LoggerFactory.getLogger(ExecutionClaim.class);
 
-	ClaimedExecution(JobStateRepository repository, JobDefinition job, JobTask task, Lease lease, JobHistory history,
+	ExecutionClaim(JobStateRepository repository, JobDefinition job, JobTask task, Lease lease, JobHistory history,
 			long readAtNanos) {
 		this(repository, job, task, lease, history, readAtNanos, new AtomicBoolean());
 	}
 
 	/** Returns the execution as it was recorded when it started. */
-	JobExecution execution() {
+	ExecutionRecord execution() {
 		return this.history.executions().get(0);
 	}
 
@@ -62,8 +62,8 @@ public record ClaimedExecution(JobStateRepository repository, JobDefinition job,
 	 * @return the time of the retry, or {@code null} if there is none
 	 */
 	@Nullable Instant end(State state, String detail) {
-		JobExecution ended = execution().with(state, elapsed(), detail);
-		NextExecution next = nextAfter(ended);
+		ExecutionRecord ended = execution().with(state, elapsed(), detail);
+		ExecutionPlan next = nextAfter(ended);
 		int skipped = this.task.schedule().countBetween(ended.scheduledTime(), next.scheduledTime());
 		recordEnd(ended.withSkipped(skipped));
 		if (!isRetried(ended, next)) {
@@ -77,13 +77,13 @@ public record ClaimedExecution(JobStateRepository repository, JobDefinition job,
 		return next.dueAt();
 	}
 
-	private NextExecution nextAfter(JobExecution ended) {
+	private ExecutionPlan nextAfter(ExecutionRecord ended) {
 		// A paused job has no next execution, so all future times would count as skipped.
 		ExecutionPlanner planner = new ExecutionPlanner(this.task.schedule(), this.job.policy(), JobPause.NONE);
 		return planner.next(this.history.withLatest(ended), ended.startedAt(), ended.endedAt());
 	}
 
-	private boolean isRetried(JobExecution ended, NextExecution next) {
+	private boolean isRetried(ExecutionRecord ended, ExecutionPlan next) {
 		return next.scheduledTime().equals(ended.scheduledTime())
 				&& !this.repository.cachedPause(this.job).preventsRetryOf(ended);
 	}
@@ -97,7 +97,7 @@ public record ClaimedExecution(JobStateRepository repository, JobDefinition job,
 		}
 	}
 
-	private void recordEnd(JobExecution ended) {
+	private void recordEnd(ExecutionRecord ended) {
 		// A success replaces a concurrent cancellation. A failure must not, or the
 		// cancelled execution would be retried.
 		boolean succeeded = ended.state() == State.SUCCEEDED;
@@ -118,7 +118,7 @@ public record ClaimedExecution(JobStateRepository repository, JobDefinition job,
 		if (reason == LossReason.REVOKED) {
 			return;
 		}
-		JobExecution lost = (reason == LossReason.SHUTDOWN)
+		ExecutionRecord lost = (reason == LossReason.SHUTDOWN)
 				? execution().with(State.INTERRUPTED, elapsed(), "It was still running when its instance shut down")
 				: execution().with(State.FAILED, elapsed(), "Lock lost: " + reason);
 		this.repository.recordLockLoss(this.job, this.lease.key(), this.history.withLatest(lost));
