@@ -4,9 +4,9 @@ import io.dlock.internal.actuate.Dashboard;
 import io.dlock.internal.actuate.DashboardEndpointWebExtension;
 import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.actuate.DlockEndpointJmxExtension;
+import io.dlock.internal.actuate.ReactiveDashboardEndpointWebExtension;
 import io.dlock.internal.job.JobOperations;
 import io.dlock.internal.lifecycle.LockEngine;
-import io.dlock.internal.reactive.ReactiveDashboardEndpointWebExtension;
 import io.dlock.internal.worker.WorkerSupervisor;
 
 import org.springframework.beans.factory.ObjectProvider;

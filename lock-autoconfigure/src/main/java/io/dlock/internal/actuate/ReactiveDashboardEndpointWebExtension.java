@@ -1,9 +1,6 @@
-package io.dlock.internal.reactive;
+package io.dlock.internal.actuate;
 
-import io.dlock.internal.actuate.Dashboard;
 import io.dlock.internal.actuate.Dashboard.Csrf;
-import io.dlock.internal.actuate.DlockEndpoint;
-import io.dlock.internal.actuate.DlockEndpointWebExtension;
 import reactor.core.publisher.Mono;
 import reactor.util.context.ContextView;
 
