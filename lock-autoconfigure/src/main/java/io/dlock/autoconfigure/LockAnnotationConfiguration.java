@@ -12,6 +12,7 @@ import io.dlock.internal.job.JobCatalog;
 import io.dlock.internal.job.JobInterceptor;
 import io.dlock.internal.job.JobOperations;
 import io.dlock.internal.job.JobPoller;
+import io.dlock.internal.job.ReactiveJobCall;
 import io.dlock.internal.job.JobSchedulingConfigurer;
 import io.dlock.internal.job.ScheduledCallPostProcessor;
 import io.dlock.internal.lifecycle.ApplicationBeans;
@@ -72,10 +73,9 @@ class LockAnnotationConfiguration {
 			ObjectProvider<ObservationRegistry> observations, ApplicationContext context) {
 		Supplier<InternalRegistry> locks = () -> engine.getObject().registry();
 		Supplier<ObservationRegistry> observationRegistry = () -> observationRegistry(observations);
+		JobInterceptor jobs = new JobInterceptor(attributeSource, locks, claimer, observationRegistry);
 		// Unlike a constructor reference, the lambda does not load the class that needs
 		// Reactor.
-		JobInterceptor jobs = new JobInterceptor(attributeSource, locks, claimer, observationRegistry,
-				() -> new ReactorAdvice());
 		LockAnnotationBeanPostProcessor postProcessor = new LockAnnotationBeanPostProcessor(context, attributeSource,
 				locks, observationRegistry, () -> new ReactorAdvice(), jobs);
 		// Spring Framework 6 does not apply Boot's default to custom post-processors.
@@ -112,7 +112,7 @@ class LockAnnotationConfiguration {
 	JobSchedulingConfigurer dlockJobSchedulingConfigurer(JobCatalog jobs, ConfigurableListableBeanFactory beanFactory) {
 		ApplicationBeans beans = new ApplicationBeans(beanFactory);
 		return new JobSchedulingConfigurer(jobs, () -> !jobs.all().isEmpty() || beans.mayHaveJobs(),
-				() -> new ReactorAdvice());
+				(job) -> ReactiveJobCall.invokeAndSubscribe(job));
 	}
 
 	/**

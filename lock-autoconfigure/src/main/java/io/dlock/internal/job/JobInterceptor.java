@@ -29,8 +29,8 @@ import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
 
 /**
  * Runs a call of a {@link SingletonJob} method. A scheduled call runs if it claims an
- * execution, and a direct call if the lock is free. Any other call is skipped. The
- * {@link ReactiveJobAdvice} takes the same steps for each subscription to a reactive job.
+ * execution, and a direct call if the lock is free. Any other call is skipped. A
+ * {@link ReactiveJobCall} takes the same steps for each subscription to a reactive job.
  */
 public final class JobInterceptor implements LockInterceptor {
 
@@ -46,15 +46,11 @@ public final class JobInterceptor implements LockInterceptor {
 
 	private final Supplier<ObservationRegistry> observationRegistry;
 
-	private final Supplier<ReactiveJobAdvice> reactiveAdvice;
-
 	private final ExecutionLogger executionLogger = new ExecutionLogger();
 
 	/** Creates the interceptor. The suppliers are not used before the first call. */
 	public JobInterceptor(LockAttributeSource attributeSource, Supplier<InternalRegistry> registry,
-			ExecutionClaimer claimer, Supplier<ObservationRegistry> observationRegistry,
-			Supplier<ReactiveJobAdvice> reactiveAdvice) {
-		this.reactiveAdvice = reactiveAdvice;
+			ExecutionClaimer claimer, Supplier<ObservationRegistry> observationRegistry) {
 		this.attributeSource = attributeSource;
 		this.registry = registry;
 		this.claimer = claimer;
@@ -75,7 +71,7 @@ public final class JobInterceptor implements LockInterceptor {
 	public @Nullable Object invoke(MethodInvocation invocation) throws Throwable {
 		JobDefinition job = (JobDefinition) this.attributeSource.getAttribute(invocation);
 		if (ReactiveMethods.isReactive(job.method())) {
-			return this.reactiveAdvice.get().run(this, job, invocation);
+			return ReactiveJobCall.run(this, job, invocation);
 		}
 		String key = job.keyTemplate().evaluate(invocation.getArguments());
 		ClaimResult result = claim(job, key, invocation);
@@ -98,12 +94,12 @@ public final class JobInterceptor implements LockInterceptor {
 	 * Claims the execution that is due if the call is a scheduled one. A job that another
 	 * job calls is part of that execution, and only needs its lock.
 	 */
-	public ClaimResult claim(JobDefinition job, String key, MethodInvocation invocation) {
+	ClaimResult claim(JobDefinition job, String key, MethodInvocation invocation) {
 		return CallContext.isInJob() ? ClaimResult.DIRECT : this.claimer.claim(job, key, invocation);
 	}
 
 	/** Returns the lock for a direct call. */
-	public DistributedLock obtainLock(JobDefinition job, String key) {
+	DistributedLock obtainLock(JobDefinition job, String key) {
 		return job.obtainLock(key, this.registry.get());
 	}
 
@@ -112,7 +108,7 @@ public final class JobInterceptor implements LockInterceptor {
 	 * @param outer the context of the enclosing call, if any
 	 * @param claim the claim on the execution, or {@code null} for a direct call
 	 */
-	public LockedInvocation createInvocation(JobDefinition job, @Nullable CallContext outer, Admission leases,
+	LockedInvocation createInvocation(JobDefinition job, @Nullable CallContext outer, Admission leases,
 			@Nullable ExecutionClaim claim) {
 		return new JobMethodInvocation(job, outer, leases, claim, this.executionLogger, this.observationRegistry);
 	}
@@ -136,7 +132,7 @@ public final class JobInterceptor implements LockInterceptor {
 	}
 
 	/** Skipping is routine for a job, but it loses the message of a listener. */
-	public void logSkipped(JobDefinition job, String key, String reason) {
+	void logSkipped(JobDefinition job, String key, String reason) {
 		if (job.isListener()) {
 			logger.warn("{} dropped a message or event because lock '{}' {}", job, key, reason);
 		}

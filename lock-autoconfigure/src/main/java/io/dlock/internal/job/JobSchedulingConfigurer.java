@@ -72,10 +72,10 @@ public final class JobSchedulingConfigurer implements SchedulingConfigurer {
 	/**
 	 * Creates a configurer.
 	 * @param hasJobs returns whether the application may have jobs
+	 * @param subscriber invokes a reactive job and subscribes to it
 	 */
-	public JobSchedulingConfigurer(JobCatalog jobs, BooleanSupplier hasJobs,
-			Supplier<ReactiveJobAdvice> reactiveAdvice) {
-		this.subscriber = (job) -> reactiveAdvice.get().subscribe(job);
+	public JobSchedulingConfigurer(JobCatalog jobs, BooleanSupplier hasJobs, Consumer<JobDefinition> subscriber) {
+		this.subscriber = subscriber;
 		this.hasJobs = hasJobs;
 		this.jobs = jobs;
 	}

@@ -21,8 +21,8 @@
  * outcome and schedules any retry. If the lock disappears without an outcome,
  * {@link io.dlock.internal.job.MissingOutcomeResolver} decides when to presume a crash.
  * </ol>
- * A reactive job takes the same steps for each subscription, through the
- * {@link io.dlock.internal.job.ReactiveJobAdvice}.
+ * A reactive job takes the same steps for each subscription, in a
+ * {@link io.dlock.internal.job.ReactiveJobCall}.
  *
  * <h2>Adding an attribute</h2>
  * <ol>

@@ -104,7 +104,7 @@ public final class LockedSubscription<T> {
 	}
 
 	/** Returns a publisher that makes the request for each subscription. */
-	static <T> Flux<T> acquiring(AdmissionRequest request, boolean stream, LockedWork.Factory<T> factory) {
+	public static <T> Flux<T> acquiring(AdmissionRequest request, boolean stream, LockedWork.Factory<T> factory) {
 		return Flux.create((sink) -> new LockedSubscription<>(sink, stream, factory).acquire(request));
 	}
 
@@ -112,7 +112,7 @@ public final class LockedSubscription<T> {
 	 * Returns a publisher for one subscription, which takes over the given leases.
 	 * @param starter starts the work on the subscribing thread
 	 */
-	static <T> Flux<T> holding(Admission admission, Executor starter, LockedWork.Factory<T> factory) {
+	public static <T> Flux<T> holding(Admission admission, Executor starter, LockedWork.Factory<T> factory) {
 		return Flux.create((sink) -> {
 			LockedSubscription<T> subscription = new LockedSubscription<>(sink, false, factory);
 			starter.execute(() -> subscription.start(admission, subscription.retainEnclosing()));

@@ -18,12 +18,12 @@ import reactor.util.context.ContextView;
  * @param finish releases the locks of the work, and converts its failure, if any, to the
  * failure for the subscriber
  */
-record LockedWork<T>(CallContext context, Publisher<T> publisher,
+public record LockedWork<T>(CallContext context, Publisher<T> publisher,
 		Function<@Nullable Throwable, CompletableFuture<@Nullable Throwable>> finish) {
 
 	/** Creates the work once the locks are held. */
 	@FunctionalInterface
-	interface Factory<T> {
+	public interface Factory<T> {
 
 		LockedWork<T> create(CallContext enclosing, Admission admission, ContextView subscriberContext);
 

@@ -26,7 +26,7 @@ import org.springframework.core.ReactiveAdapterRegistry;
  * An intercepted call of a reactive method. It proceeds once for each subscription, and
  * converts between the method's return type and a publisher.
  */
-final class ReactiveCall {
+public final class ReactiveCall {
 
 	/** The key under which Micrometer and Spring look for the current observation. */
 	private static final String OBSERVATION_KEY = "micrometer.observation";
@@ -38,13 +38,13 @@ final class ReactiveCall {
 
 	private final ReactiveAdapter adapter;
 
-	ReactiveCall(MethodInvocation invocation) {
+	public ReactiveCall(MethodInvocation invocation) {
 		this.invocation = (ProxyMethodInvocation) invocation;
 		this.adapter = adapterFor(ReactiveMethods.targetMethod(invocation));
 	}
 
 	/** Returns the adapter for the value that the advice of a method returns. */
-	static ReactiveAdapter adapterFor(Method method) {
+	public static ReactiveAdapter adapterFor(Method method) {
 		Class<?> type = method.getReturnType();
 		if (KotlinDetector.isSuspendingFunction(method)) {
 			type = ReactiveMethods.isFlow(new MethodParameter(method, -1).getParameterType()) ? Flux.class : Mono.class;
@@ -52,16 +52,16 @@ final class ReactiveCall {
 		return Objects.requireNonNull(ReactiveAdapterRegistry.getSharedInstance().getAdapter(type));
 	}
 
-	boolean isStream() {
+	public boolean isStream() {
 		return this.adapter.isMultiValue();
 	}
 
-	Object toReturnValue(Flux<Object> result) {
+	public Object toReturnValue(Flux<Object> result) {
 		return this.adapter.fromPublisher(isStream() ? result : result.singleOrEmpty());
 	}
 
 	/** Returns the work that invokes the method under the locks of an invocation. */
-	LockedWork<Object> toWork(LockedInvocation locked, ContextView subscriberContext) {
+	public LockedWork<Object> toWork(LockedInvocation locked, ContextView subscriberContext) {
 		Flux<Object> work = Flux.defer(() -> {
 			Observation observation = locked.startAsync(subscriberContext.getOrDefault(OBSERVATION_KEY, null));
 			return Flux.defer(() -> proceedFromLock(locked.context()))

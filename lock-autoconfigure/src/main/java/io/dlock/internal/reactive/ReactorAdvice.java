@@ -5,9 +5,6 @@ import java.util.function.Predicate;
 import io.dlock.internal.aop.AdmissionAttribute;
 import io.dlock.internal.aop.AdmissionInterceptor;
 import io.dlock.internal.aop.ReactiveAdvice;
-import io.dlock.internal.job.JobDefinition;
-import io.dlock.internal.job.JobInterceptor;
-import io.dlock.internal.job.ReactiveJobAdvice;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -17,7 +14,7 @@ import reactor.core.publisher.Flux;
  * The advice for every type that Spring can adapt to Reactor. Nothing happens before a
  * subscription, and each subscription resolves the keys again.
  */
-public final class ReactorAdvice implements ReactiveAdvice, ReactiveJobAdvice {
+public final class ReactorAdvice implements ReactiveAdvice {
 
 	@Override
 	public Object lock(AdmissionInterceptor interceptor, AdmissionAttribute attribute, MethodInvocation invocation) {
@@ -39,17 +36,6 @@ public final class ReactorAdvice implements ReactiveAdvice, ReactiveJobAdvice {
 		ReactiveCall call = new ReactiveCall(invocation);
 		return call
 			.toReturnValue(Flux.defer(() -> call.apply(check)).onErrorResume(permitted, (signal) -> call.proceed()));
-	}
-
-	@Override
-	public Object run(JobInterceptor interceptor, JobDefinition job, MethodInvocation invocation) {
-		ReactiveCall call = new ReactiveCall(invocation);
-		return call.toReturnValue(new ReactiveJobCall(interceptor, job, invocation, call).toFlux());
-	}
-
-	@Override
-	public void subscribe(JobDefinition job) {
-		ReactiveJobCall.invokeAndSubscribe(job);
 	}
 
 }

@@ -38,7 +38,7 @@ public final class SubscriberContext {
 	 * Returns the innermost call, unless it has ended. A context outlives its call in a
 	 * coroutine that the call has launched, for example.
 	 */
-	static @Nullable CallContext call(ContextView context) {
+	public static @Nullable CallContext call(ContextView context) {
 		CallContext call = context.getOrDefault(CallContext.class, null);
 		return (call != null && !call.hasEnded()) ? call : null;
 	}

@@ -1,13 +1,11 @@
 /**
- * Runs Reactor pipelines and Kotlin coroutines under locks. Apart from the credentials
- * provider that Lettuce requires, no other internal code refers to Reactor, so
- * applications that do not use it never load these classes.
+ * Runs Reactor pipelines and Kotlin coroutines under locks. Applications that do not use
+ * Reactor never load these classes.
  * <p>
  * To follow a call, read in this order:
  * <ol>
  * <li>{@link io.dlock.internal.reactive.ReactorAdvice} turns an annotated method into a
- * publisher, with the help of {@link io.dlock.internal.reactive.ReactiveJobCall} for a
- * job.
+ * publisher.
  * <li>{@link io.dlock.internal.reactive.LockedSubscription} acquires the locks for one
  * subscriber, decides what a cancellation does, and releases them.
  * <li>{@link io.dlock.internal.reactive.ReactiveTransactionLeases} keeps them until a

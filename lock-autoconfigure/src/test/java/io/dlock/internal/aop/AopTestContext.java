@@ -73,8 +73,7 @@ public final class AopTestContext {
 		ExecutionClaimer claimer = mock(withSettings().stubOnly());
 		given(claimer.claim(any(), any(), any())).willAnswer((call) -> this.claim);
 		LockAttributeSource source = attributeSource(this.beans);
-		JobInterceptor jobs = new JobInterceptor(source, this::registry, claimer, () -> this.observationLookup.get(),
-				ReactorAdvice::new);
+		JobInterceptor jobs = new JobInterceptor(source, this::registry, claimer, () -> this.observationLookup.get());
 		this.beans.registerBean(LockAnnotationBeanPostProcessor.class,
 				() -> new LockAnnotationBeanPostProcessor(this.beans, source, this::registry,
 						() -> this.observationLookup.get(), ReactorAdvice::new, jobs));

@@ -1,4 +1,4 @@
-package io.dlock.internal.reactive;
+package io.dlock.internal.job;
 
 import java.lang.reflect.Method;
 import java.util.List;
@@ -10,10 +10,10 @@ import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.LockRequest;
-import io.dlock.internal.job.ClaimResult;
-import io.dlock.internal.job.ExecutionClaim;
-import io.dlock.internal.job.JobDefinition;
-import io.dlock.internal.job.JobInterceptor;
+import io.dlock.internal.reactive.LockedSubscription;
+import io.dlock.internal.reactive.LockedWork;
+import io.dlock.internal.reactive.ReactiveCall;
+import io.dlock.internal.reactive.SubscriberContext;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -31,13 +31,22 @@ import org.springframework.util.ReflectionUtils;
  * A call of a reactive job. Spring calls a {@code @Scheduled} method once and subscribes
  * for each trigger, so the subscribing thread determines whether a call is scheduled. A
  * call that is skipped completes empty.
+ * <p>
+ * This class needs Reactor, and is only loaded if the application has a reactive job.
  */
-record ReactiveJobCall(JobInterceptor interceptor, JobDefinition job, MethodInvocation invocation, ReactiveCall call) {
+public record ReactiveJobCall(JobInterceptor interceptor, JobDefinition job, MethodInvocation invocation,
+		ReactiveCall call) {
 
 	private static final Logger logger = LoggerFactory.getLogger(ReactiveJobCall.class);
 
+	/** Returns a result that runs or skips the job for each subscription. */
+	static Object run(JobInterceptor interceptor, JobDefinition job, MethodInvocation invocation) {
+		ReactiveCall call = new ReactiveCall(invocation);
+		return call.toReturnValue(new ReactiveJobCall(interceptor, job, invocation, call).toFlux());
+	}
+
 	/** Starts a job as Spring's scheduler would, without waiting for it. */
-	static void invokeAndSubscribe(JobDefinition job) {
+	public static void invokeAndSubscribe(JobDefinition job) {
 		Object bean = job.bean().get();
 		Method method = AopUtils.selectInvocableMethod(job.method(), bean.getClass());
 		ReflectionUtils.makeAccessible(method);
@@ -51,7 +60,7 @@ record ReactiveJobCall(JobInterceptor interceptor, JobDefinition job, MethodInvo
 		Disposable unused = execution.subscribe(null, (failure) -> logger.warn("{} failed", job, failure));
 	}
 
-	Flux<Object> toFlux() {
+	private Flux<Object> toFlux() {
 		return Flux.deferContextual((context) -> {
 			String key = this.job.keyTemplate().evaluate(this.invocation.getArguments());
 			// Only a scheduled call blocks, on the scheduler's thread, for its claim.

@@ -1,4 +1,4 @@
-package io.dlock.internal.reactive;
+package io.dlock.internal.job;
 
 import java.time.Instant;
 import java.util.List;
@@ -10,10 +10,7 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.context.CurrentJob;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.job.ExecutionRecord;
 import io.dlock.internal.job.ExecutionRecord.State;
-import io.dlock.internal.job.JobOperations;
-import io.dlock.internal.job.JobReport;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.reactive.ReactiveLocks;
 import org.junit.jupiter.api.AfterEach;
