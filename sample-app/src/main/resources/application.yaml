@@ -37,6 +37,6 @@ logging:
   level:
     root: warn
     io.dlock: info
-    io.dlock.internal.job.ExecutionLogger: warn # otherwise every execution of the invoice job is logged
+    io.dlock.internal.job.execution.ExecutionLogger: warn # otherwise every execution of the invoice job is logged
   pattern:
     console: "%d{HH:mm:ss} ${dlock.instance-id}: %m%n%wEx"

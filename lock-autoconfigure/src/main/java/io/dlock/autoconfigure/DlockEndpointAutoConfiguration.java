@@ -5,7 +5,7 @@ import io.dlock.internal.actuate.DashboardEndpointWebExtension;
 import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.actuate.DlockEndpointJmxExtension;
 import io.dlock.internal.actuate.ReactiveDashboardEndpointWebExtension;
-import io.dlock.internal.job.JobOperations;
+import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.worker.WorkerSupervisor;
 

@@ -2,7 +2,7 @@ package io.dlock.autoconfigure;
 
 import io.dlock.internal.actuate.JobMetrics;
 import io.dlock.internal.actuate.LockMetrics;
-import io.dlock.internal.job.JobPoller;
+import io.dlock.internal.job.operations.JobPoller;
 import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.worker.WorkerSupervisor;
 import io.micrometer.core.instrument.MeterRegistry;

@@ -1,6 +1,6 @@
 package io.dlock.autoconfigure;
 
-import io.dlock.internal.job.JobCatalog;
+import io.dlock.internal.job.definition.JobCatalog;
 import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.shedlock.DlockLockProvider;
 import io.dlock.internal.shedlock.MigrationWarning;

@@ -6,7 +6,7 @@ import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockAutoConfigurationTests.Job;
 import io.dlock.event.LockEvent;
 import io.dlock.event.LockLostEvent;
-import io.dlock.internal.job.JobSchedulingConfigurer;
+import io.dlock.internal.job.scheduling.JobSchedulingConfigurer;
 import io.dlock.internal.lifecycle.RegistryLifecycle;
 import io.dlock.internal.store.LockStore;
 import io.dlock.testing.TestApplication;

@@ -17,7 +17,7 @@ import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
 import io.dlock.annotation.WithPermit;
 import io.dlock.internal.actuate.LockMetrics;
-import io.dlock.internal.job.JobPoller;
+import io.dlock.internal.job.operations.JobPoller;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.internal.worker.WorkerSupervisor;
 import io.micrometer.core.instrument.Gauge;

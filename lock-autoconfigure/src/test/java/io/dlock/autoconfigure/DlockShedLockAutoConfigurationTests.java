@@ -19,7 +19,7 @@ import io.dlock.LockStoreUnavailableException;
 import io.dlock.StaleLockException;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.internal.core.DefaultLockRegistry;
-import io.dlock.internal.job.JobOperations;
+import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;

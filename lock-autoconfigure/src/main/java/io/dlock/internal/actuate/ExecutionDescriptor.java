@@ -3,7 +3,7 @@ package io.dlock.internal.actuate;
 import java.time.Duration;
 import java.time.Instant;
 
-import io.dlock.internal.job.ExecutionRecord;
+import io.dlock.internal.job.history.ExecutionRecord;
 import org.jspecify.annotations.Nullable;
 
 /**

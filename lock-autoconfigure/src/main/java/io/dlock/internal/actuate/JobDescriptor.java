@@ -5,9 +5,9 @@ import java.time.Instant;
 import java.util.List;
 
 import io.dlock.annotation.MisfirePolicy;
-import io.dlock.internal.job.ExecutionRecord;
-import io.dlock.internal.job.JobPause;
-import io.dlock.internal.job.JobReport;
+import io.dlock.internal.job.history.ExecutionRecord;
+import io.dlock.internal.job.history.JobPause;
+import io.dlock.internal.job.operations.JobReport;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.boot.actuate.endpoint.OperationResponseBody;

@@ -1,6 +1,6 @@
 package io.dlock.internal.actuate;
 
-import io.dlock.internal.job.JobPoller;
+import io.dlock.internal.job.operations.JobPoller;
 import io.dlock.internal.worker.WorkerSupervisor;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;

@@ -2,39 +2,53 @@
  * Implements {@link io.dlock.annotation.SingletonJob}: decides when and on which instance
  * a job runs, and records the outcome.
  *
+ * <h2>Packages</h2>
+ * <p>
+ * Each package depends only on those before it:
+ * <ol>
+ * <li>{@code definition} reads the annotation.
+ * <li>{@code scheduling} connects jobs to Spring's scheduler.
+ * <li>{@code history} stores what has run, and derives what is due.
+ * <li>{@code execution} claims an execution, runs it and records its outcome.
+ * <li>{@code operations} serves operators, and polls the history.
+ * </ol>
+ *
  * <h2>From trigger to outcome</h2>
  * <ol>
  * <li><strong>Trigger.</strong> Spring's scheduler runs a
- * {@link io.dlock.internal.job.JobTask}, in which
- * {@link io.dlock.internal.job.JobSchedulingConfigurer} has wrapped the application's
- * task. Its {@link io.dlock.internal.job.TaskFiring} marks the call as scheduled.
- * Retries, {@link io.dlock.internal.job.JobPoller} and the manual executions of
- * {@link io.dlock.internal.job.JobOperations} start here too.
+ * {@link io.dlock.internal.job.scheduling.JobTask}, in which
+ * {@link io.dlock.internal.job.scheduling.JobSchedulingConfigurer} has wrapped the
+ * application's task. Its {@link io.dlock.internal.job.scheduling.TaskFiring} marks the
+ * call as scheduled. Retries, {@link io.dlock.internal.job.operations.JobPoller} and the
+ * manual executions of {@link io.dlock.internal.job.operations.JobOperations} start here
+ * too.
  * <li><strong>Claim.</strong> The call reaches
- * {@link io.dlock.internal.job.JobInterceptor}, where
- * {@link io.dlock.internal.job.ExecutionClaimer} claims the execution that is due.
- * {@link io.dlock.internal.job.ExecutionPlanner} holds all rules for what is due,
- * including retries and misfires.
- * <li><strong>Method.</strong> {@link io.dlock.internal.job.JobMethodInvocation} runs the
- * method under its lock.
- * <li><strong>Outcome.</strong> {@link io.dlock.internal.job.ExecutionClaim} records the
- * outcome and schedules any retry. If the lock disappears without an outcome,
- * {@link io.dlock.internal.job.MissingOutcomeResolver} decides when to presume a crash.
+ * {@link io.dlock.internal.job.execution.JobInterceptor}, where
+ * {@link io.dlock.internal.job.execution.ExecutionClaimer} claims the execution that is
+ * due. {@link io.dlock.internal.job.history.ExecutionPlanner} holds all rules for what is
+ * due, including retries and misfires.
+ * <li><strong>Method.</strong>
+ * {@link io.dlock.internal.job.execution.JobMethodInvocation} runs the method under its
+ * lock.
+ * <li><strong>Outcome.</strong> {@link io.dlock.internal.job.execution.ExecutionClaim}
+ * records the outcome and schedules any retry. If the lock disappears without an outcome,
+ * {@link io.dlock.internal.job.history.MissingOutcomeResolver} decides when to presume a
+ * crash.
  * </ol>
  * A reactive job takes the same steps for each subscription, in a
- * {@link io.dlock.internal.job.ReactiveJobCall}.
+ * {@link io.dlock.internal.job.execution.ReactiveJobCall}.
  *
  * <h2>Adding an attribute</h2>
  * <ol>
  * <li>Declare it in {@link io.dlock.annotation.SingletonJob}.
- * <li>Read it in {@link io.dlock.internal.job.JobAnnotationParser}, and keep it in
- * {@link io.dlock.internal.job.JobDefinition}, which every step above receives. An
- * attribute that affects <em>when</em> the job runs belongs in
- * {@link io.dlock.internal.job.JobPolicyParser} and
- * {@link io.dlock.internal.job.JobPolicy} instead, because the planner sees only the
- * policy.
+ * <li>Read it in {@link io.dlock.internal.job.definition.JobAnnotationParser}, and keep
+ * it in {@link io.dlock.internal.job.definition.JobDefinition}, which every step above
+ * receives. An attribute that affects <em>when</em> the job runs belongs in
+ * {@link io.dlock.internal.job.definition.JobPolicyParser} and
+ * {@link io.dlock.internal.job.definition.JobPolicy} instead, because the planner sees
+ * only the policy.
  * <li>Apply it in the step that it affects. To show it to operators, add it to
- * {@link io.dlock.internal.job.JobReport} and to {@code JobDescriptor} in
+ * {@link io.dlock.internal.job.operations.JobReport} and to {@code JobDescriptor} in
  * {@code actuate}.
  * </ol>
  *
@@ -60,10 +74,10 @@
  * A scheduled time runs again only as a retry, if the job has {@code maxRetries}, or
  * after the store has lost the history or its clock has been set back substantially.
  * <p>
- * {@link io.dlock.internal.job.JobStateRepository} reads the
- * {@link io.dlock.internal.job.JobHistory} as part of a
- * {@link io.dlock.internal.job.StoredJobState}. The store performs the compare-and-set:
- * see {@code grant_to_requester} in {@code acquire.lua} for Redis, and
+ * {@link io.dlock.internal.job.history.JobStateRepository} reads the
+ * {@link io.dlock.internal.job.history.JobHistory} as part of a
+ * {@link io.dlock.internal.job.history.StoredJobState}. The store performs the
+ * compare-and-set: see {@code grant_to_requester} in {@code acquire.lua} for Redis, and
  * {@link io.dlock.internal.store.StoredLock#acquire} for the other stores.
  */
 @NullMarked

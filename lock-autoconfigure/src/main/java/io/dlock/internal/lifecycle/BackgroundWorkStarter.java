@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 
-import io.dlock.internal.job.JobPoller;
+import io.dlock.internal.job.operations.JobPoller;
 import io.dlock.internal.worker.WorkerSupervisor;
 
 import org.springframework.boot.context.event.ApplicationReadyEvent;

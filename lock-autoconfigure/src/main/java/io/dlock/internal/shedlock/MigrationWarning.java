@@ -2,8 +2,8 @@ package io.dlock.internal.shedlock;
 
 import java.time.Duration;
 
-import io.dlock.internal.job.JobCatalog;
-import io.dlock.internal.job.JobDefinition;
+import io.dlock.internal.job.definition.JobCatalog;
+import io.dlock.internal.job.definition.JobDefinition;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockConfigurationExtractor;
 import org.jspecify.annotations.Nullable;

@@ -18,7 +18,7 @@ import io.dlock.internal.aop.LockAttributeSource;
 import io.dlock.internal.aop.LockedMethodValidator;
 import io.dlock.internal.aop.TargetBean;
 import io.dlock.internal.core.InternalRegistry;
-import io.dlock.internal.job.ExecutionRecord;
+import io.dlock.internal.job.history.ExecutionRecord;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -11,7 +11,7 @@
  * the application.
  * <li>{@link io.dlock.internal.worker.Worker} competes for the lock and runs the method
  * as a {@link io.dlock.internal.aop.LockedInvocation}. It stores its last failure in the
- * format of a {@link io.dlock.internal.job.ExecutionRecord}.
+ * format of a {@link io.dlock.internal.job.history.ExecutionRecord}.
  * </ol>
  */
 @NullMarked

@@ -11,7 +11,9 @@ import java.util.function.Consumer;
 
 import io.dlock.annotation.SingletonJob;
 import io.dlock.context.CurrentJob;
-import io.dlock.internal.job.ExecutionRecord.State;
+import io.dlock.internal.job.history.ExecutionRecord;
+import io.dlock.internal.job.history.ExecutionRecord.State;
+import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
@@ -40,7 +42,7 @@ import static org.awaitility.Awaitility.await;
 /**
  * Tests the outcome of executions that end during an outage of a real store: Redis, or
  * the database that {@code -Ddatabase} selects. In each outage, one job succeeds, one
- * fails, and one hangs beyond its {@code maxHold}. {@link MissingOutcomeResolverTests}
+ * fails, and one hangs beyond its {@code maxHold}. {@code MissingOutcomeResolverTests}
  * covers more cases on a simulated clock.
  */
 @Tag("slow")

@@ -14,6 +14,8 @@ import java.util.stream.IntStream;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.context.CurrentJob;
+import io.dlock.internal.job.operations.JobOperations;
+import io.dlock.internal.job.operations.JobReport;
 import io.dlock.testing.TestApplication;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;

@@ -1,0 +1,117 @@
+package io.dlock.internal.job.definition;
+
+import java.lang.reflect.Method;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
+
+import io.dlock.LockOptions;
+import io.dlock.annotation.SingletonJob;
+import io.dlock.internal.aop.AttributeResolver;
+import io.dlock.internal.aop.KeyTemplate;
+import io.dlock.internal.aop.LockAnnotationParser;
+import io.dlock.internal.aop.LockAttribute;
+import io.dlock.internal.aop.TargetBean;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.core.annotation.MergedAnnotation;
+import org.springframework.util.Assert;
+import org.springframework.util.ClassUtils;
+
+/**
+ * Turns a {@link SingletonJob} annotation into a {@link JobDefinition}.
+ */
+public final class JobAnnotationParser implements LockAnnotationParser {
+
+	private static final Logger logger = LoggerFactory.getLogger(JobAnnotationParser.class);
+
+	/** A description of the method and bean that own each job ID. */
+	private final Map<String, String> ownersById = new ConcurrentHashMap<>();
+
+	private final Set<Method> reportedListeners = ConcurrentHashMap.newKeySet();
+
+	@Override
+	public Class<SingletonJob> annotationType() {
+		return SingletonJob.class;
+	}
+
+	@Override
+	public LockAttribute parse(Method method, TargetBean bean, AttributeResolver resolver) {
+		SingletonJob annotation = Objects
+			.requireNonNull(AnnotatedElementUtils.findMergedAnnotation(method, SingletonJob.class));
+		JobPolicy policy = new JobPolicyParser(resolver::resolve).parse(annotation);
+		JobMethodValidator.validate(method, bean.type(), policy);
+		String id = parseId(annotation, method, bean, resolver);
+		registerId(id, method, bean);
+		KeyTemplate key = resolver.parseKey(SingletonJob.class, annotation.key().isEmpty() ? id : annotation.key(),
+				method);
+		Duration waitTimeout = resolver.parseDuration("waitTimeout", annotation.waitTimeout());
+		Duration minHold = resolver.parseDuration("minHold", annotation.minHold());
+		LockOptions options = resolver.parseLockOptions(annotation.maxHold(),
+				AttributeResolver.joinsCallerTransaction(method, bean));
+		boolean listener = ListenerMethods.isListener(method, bean.type());
+		if (listener) {
+			warnAboutListener(method);
+		}
+		return new JobDefinition(resolver.beanSupplier(bean), method, id, resolver.displayName(id, key, method, bean),
+				policy, listener, key, waitTimeout, minHold, options);
+	}
+
+	/** The name of a job is also its default key. */
+	@Override
+	public List<String> declaredKeys(MergedAnnotation<?> annotation) {
+		return List.of(annotation.getString(annotation.getString("key").isEmpty() ? "name" : "key"));
+	}
+
+	private static String parseId(SingletonJob annotation, Method method, TargetBean bean, AttributeResolver resolver) {
+		String name = resolver.resolve("name", annotation.name()).strip();
+		Assert.state(!name.isEmpty() || annotation.name().isEmpty(),
+				() -> "name '%s' is blank. Give it a value, or omit it".formatted(annotation.name()));
+		Assert.state(!name.contains("#{"),
+				() -> "name must be constant, but was '%s'. Move the expression to the key attribute".formatted(name));
+		String defaultId = resolver.defaultId(method, bean);
+		if (name.isEmpty()) {
+			resolver.warnIfApplicationNameIsMissing(defaultId);
+			return defaultId;
+		}
+		// Startup must not fail because a test has added a primary bean as a double.
+		if (isReplacedByPrimaryBean(method, bean, resolver.beanFactory())) {
+			logger.warn("The job name '{}' applies only to the primary bean, so bean '{}' runs a separate job, '{}'."
+					+ " Remove that bean if the job must run only once", name, bean.stableName(), defaultId);
+			return defaultId;
+		}
+		return name;
+	}
+
+	private static boolean isReplacedByPrimaryBean(Method method, TargetBean bean,
+			ConfigurableListableBeanFactory beanFactory) {
+		return Stream.of(beanFactory.getBeanNamesForType(method.getDeclaringClass(), true, false))
+			.filter((name) -> !name.equals(bean.name()) && beanFactory.containsBeanDefinition(name))
+			.anyMatch((name) -> beanFactory.getMergedBeanDefinition(name).isPrimary());
+	}
+
+	private void registerId(String id, Method method, TargetBean bean) {
+		String owner = "%s of bean '%s'".formatted(ClassUtils.getQualifiedMethodName(method), bean.stableName());
+		String existingOwner = this.ownersById.putIfAbsent(id, owner);
+		Assert.state(existingOwner == null || existingOwner.equals(owner),
+				() -> ("%s and %s have the same name, '%s', so they would share one execution history. Give each job a"
+						+ " unique name. To make the jobs mutually exclusive, give them the same key")
+					.formatted(existingOwner, owner, id));
+	}
+
+	private void warnAboutListener(Method method) {
+		if (this.reportedListeners.add(method)) {
+			logger.warn("{} is a listener. A call is skipped while the lock is held, which drops its message or event."
+					+ " Use @WithLock to process messages one at a time, or start the listener from a @SingletonWorker"
+					+ " to consume on a single instance", LockAttribute.describe(SingletonJob.class, method));
+		}
+	}
+
+}

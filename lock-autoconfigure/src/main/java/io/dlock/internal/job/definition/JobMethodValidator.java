@@ -1,0 +1,95 @@
+package io.dlock.internal.job.definition;
+
+import java.lang.reflect.AnnotatedElement;
+import java.lang.reflect.Method;
+import java.util.List;
+
+import io.dlock.Lease;
+import io.dlock.LeaseGroup;
+import io.dlock.annotation.SingletonJob;
+import io.dlock.annotation.WithLock;
+import io.dlock.internal.aop.InvalidLockAnnotationException;
+import io.dlock.internal.aop.LockedMethodValidator;
+import io.dlock.internal.aop.ReactiveMethods;
+
+import org.springframework.core.ReactiveAdapter;
+import org.springframework.core.ResolvableType;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.core.annotation.MergedAnnotations;
+import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
+import org.springframework.scheduling.annotation.Scheduled;
+
+/**
+ * Rejects {@link SingletonJob} methods that cannot work because of their signature or
+ * their other annotations.
+ */
+final class JobMethodValidator {
+
+	/** Matched by name because Spring Retry and Spring Framework 7 are optional. */
+	private static final List<String> RETRYABLE_ANNOTATIONS = List
+		.of("org.springframework.resilience.annotation.Retryable", "org.springframework.retry.annotation.Retryable");
+
+	private JobMethodValidator() {
+	}
+
+	static void validate(Method method, Class<?> beanClass, JobPolicy policy) {
+		if (AnnotatedElementUtils.hasAnnotation(method, WithLock.class)) {
+			throw new InvalidLockAnnotationException(WithLock.class, method,
+					"@WithLock cannot be combined with @SingletonJob. Keep"
+							+ " @WithLock to wait for the lock, or @SingletonJob to skip the call while the lock is held");
+		}
+		LockedMethodValidator.validateReturnType(SingletonJob.class, method, beanClass);
+		validateSkippable(method, beanClass);
+		validateNoLeaseParameter(method);
+		validateNotRetryable(method, beanClass, policy);
+	}
+
+	private static void validateSkippable(Method method, Class<?> beanClass) {
+		Class<?> type = ResolvableType.forMethodReturnType(method, beanClass).toClass();
+		if (type.isPrimitive() && type != void.class) {
+			throw invalid(method,
+					("A skipped call returns null, so a job cannot return"
+							+ " the primitive type %s. Return void, a wrapper type or an Optional")
+						.formatted(type.getName()));
+		}
+		ReactiveAdapter adapter = ReactiveMethods.findAdapter(method);
+		if (adapter != null && !adapter.supportsEmpty()) {
+			throw invalid(method,
+					"A skipped call completes without a value, which %s does not allow. Return a type that can be empty"
+						.formatted(type.getName()));
+		}
+	}
+
+	/**
+	 * A lease parameter looks as if dlock would supply it. In fact any argument turns a
+	 * scheduled call into a direct one, which would run on every instance.
+	 */
+	private static void validateNoLeaseParameter(Method method) {
+		for (Class<?> type : method.getParameterTypes()) {
+			if (type == Lease.class || type == LeaseGroup.class) {
+				throw invalid(method,
+						"A %s parameter is not injected. Remove the parameter and call CurrentLock.lease()"
+							.formatted(type.getSimpleName()));
+			}
+		}
+	}
+
+	private static void validateNotRetryable(Method method, Class<?> beanClass, JobPolicy policy) {
+		boolean scheduled = !AnnotatedElementUtils.getMergedRepeatableAnnotations(method, Scheduled.class).isEmpty();
+		if ((scheduled || policy.hasRetries()) && (isRetryable(method) || isRetryable(beanClass))) {
+			throw invalid(method, "@Retryable would retry the job outside its schedule and"
+					+ " execution history. Use @SingletonJob(maxRetries = ...) instead, or move @Retryable to a method"
+					+ " that the job calls");
+		}
+	}
+
+	private static boolean isRetryable(AnnotatedElement element) {
+		MergedAnnotations annotations = MergedAnnotations.from(element, SearchStrategy.TYPE_HIERARCHY);
+		return RETRYABLE_ANNOTATIONS.stream().anyMatch(annotations::isPresent);
+	}
+
+	private static InvalidLockAnnotationException invalid(Method method, String problem) {
+		return new InvalidLockAnnotationException(SingletonJob.class, method, problem);
+	}
+
+}

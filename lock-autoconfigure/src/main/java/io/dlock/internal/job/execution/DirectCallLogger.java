@@ -1,0 +1,63 @@
+package io.dlock.internal.job.execution;
+
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+
+import io.dlock.internal.job.definition.JobDefinition;
+import io.dlock.internal.job.scheduling.TaskFiring;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.scheduling.annotation.Scheduled;
+
+/**
+ * Logs, once per job, a direct call that was probably meant to be a scheduled one. Such a
+ * call runs on every instance that finds the lock free, and it is never retried.
+ */
+final class DirectCallLogger {
+
+	private static final Logger logger = LoggerFactory.getLogger(DirectCallLogger.class);
+
+	private final Set<String> loggedJobIds = ConcurrentHashMap.newKeySet();
+
+	void logIfSuspicious(JobDefinition job) {
+		logIfScheduleIsUnknown(job);
+		logIfScheduledWithArguments(job);
+	}
+
+	/**
+	 * A call from a third-party scheduler is indistinguishable from any other call. It is
+	 * harmless if a minimum hold time absorbs the clock skew, and unlikely if the job has
+	 * parameters.
+	 */
+	private void logIfScheduleIsUnknown(JobDefinition job) {
+		boolean policyIgnored = job.policy().hasRetries() || job.policy().catchesUp();
+		boolean mayRunTwice = job.minHold().isZero() && !job.hasParameters();
+		boolean annotated = !AnnotatedElementUtils.getMergedRepeatableAnnotations(job.method(), Scheduled.class)
+			.isEmpty();
+		if ((policyIgnored || mayRunTwice) && !annotated && this.loggedJobIds.add(job.id())) {
+			logger.atLevel(policyIgnored ? Level.WARN : Level.INFO)
+				.log("{} was called directly rather than by a schedule, so every call on any instance runs it if the"
+						+ " lock is free, and failures are not retried. To run it once per scheduled time, call it"
+						+ " without arguments from a @Scheduled method or a ScheduledTaskRegistrar task, or set minHold",
+						job);
+		}
+	}
+
+	/**
+	 * Unlike a job with one lock per argument, a job whose key ignores its arguments is
+	 * probably meant to run once per scheduled time.
+	 */
+	private void logIfScheduledWithArguments(JobDefinition job) {
+		boolean mayRunTwice = job.hasParameters() && job.hasConstantKey() && job.minHold().isZero();
+		if (mayRunTwice && TaskFiring.isActive() && this.loggedJobIds.add(job.id())) {
+			logger
+				.warn("{} is called with arguments by a scheduled task, so every instance runs it whenever its lock is"
+						+ " free. To run it once per scheduled time, remove its parameters or annotate the scheduled method"
+						+ " with @SingletonJob", job);
+		}
+	}
+
+}

@@ -1,0 +1,145 @@
+package io.dlock.internal.job.execution;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+import io.dlock.Lease;
+import io.dlock.LossReason;
+import io.dlock.internal.core.LeaseControl;
+import io.dlock.internal.job.definition.JobDefinition;
+import io.dlock.internal.job.history.ExecutionPlan;
+import io.dlock.internal.job.history.ExecutionPlanner;
+import io.dlock.internal.job.history.ExecutionRecord;
+import io.dlock.internal.job.history.ExecutionRecord.State;
+import io.dlock.internal.job.history.JobHistory;
+import io.dlock.internal.job.history.JobMetadata;
+import io.dlock.internal.job.history.JobPause;
+import io.dlock.internal.job.history.JobStateRepository;
+import io.dlock.internal.job.scheduling.JobTask;
+import io.dlock.internal.job.scheduling.Schedule;
+import io.dlock.internal.job.scheduling.TaskFiring;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * This instance's claim on an execution. Records the execution's outcome and schedules
+ * its retry.
+ *
+ * @param history the history as claimed, with this execution as the latest one
+ * @param readAtNanos the value of {@link System#nanoTime()} when the store reported the
+ * time that is recorded as the start of the execution
+ * @param interruptionLogged whether the interruption has been logged, which both the loss
+ * of the lock and the end of the work can cause
+ */
+public record ExecutionClaim(JobStateRepository repository, JobDefinition job, JobTask task, Lease lease,
+		JobHistory history, long readAtNanos, AtomicBoolean interruptionLogged) {
+
+	private static final Logger logger = LoggerFactory.getLogger(ExecutionClaim.class);
+
+	ExecutionClaim(JobStateRepository repository, JobDefinition job, JobTask task, Lease lease, JobHistory history,
+			long readAtNanos) {
+		this(repository, job, task, lease, history, readAtNanos, new AtomicBoolean());
+	}
+
+	/** Returns the execution as it was recorded when it started. */
+	ExecutionRecord execution() {
+		return this.history.executions().get(0);
+	}
+
+	/** Whether a scheduler with a fixed delay has invoked the job's own method. */
+	boolean hasFixedDelay() {
+		Schedule schedule = this.task.schedule();
+		return this.task.isJob() && schedule.period() != null && !schedule.fixedRate();
+	}
+
+	/**
+	 * Runs code on the scheduler's thread and treats its calls of other jobs as direct.
+	 * Operators and coroutines have no call context that identifies the enclosing job.
+	 */
+	void runAsPartOfJob(Runnable code) {
+		TaskFiring.runWith(null, code);
+	}
+
+	/** Whether the application is shutting down, which may cause the job to fail. */
+	boolean isStopping() {
+		return this.repository.registry().isStopping();
+	}
+
+	/**
+	 * Records the outcome, which is written to the store when the lock is released.
+	 * @return the time of the retry, or {@code null} if there is none
+	 */
+	@Nullable Instant end(State state, String detail) {
+		ExecutionRecord ended = execution().with(state, elapsed(), detail);
+		ExecutionPlan next = nextAfter(ended);
+		int skipped = this.task.schedule().countBetween(ended.scheduledTime(), next.scheduledTime());
+		recordEnd(ended.withSkipped(skipped));
+		if (!isRetried(ended, next)) {
+			if (state == State.INTERRUPTED) {
+				logInterruptionWithoutRetry();
+			}
+			return null;
+		}
+		// If this instance shuts down first, another one finds the retry by polling.
+		this.task.scheduleCheck(this.job, Duration.between(ended.endedAt(), next.dueAt()));
+		return next.dueAt();
+	}
+
+	private ExecutionPlan nextAfter(ExecutionRecord ended) {
+		// A paused job has no next execution, so all future times would count as skipped.
+		ExecutionPlanner planner = new ExecutionPlanner(this.task.schedule(), this.job.policy(), JobPause.NONE);
+		return planner.next(this.history.withLatest(ended), ended.startedAt(), ended.endedAt());
+	}
+
+	private boolean isRetried(ExecutionRecord ended, ExecutionPlan next) {
+		return next.scheduledTime().equals(ended.scheduledTime())
+				&& !this.repository.cachedPause(this.job).preventsRetryOf(ended);
+	}
+
+	private void logInterruptionWithoutRetry() {
+		if (this.interruptionLogged.compareAndSet(false, true)) {
+			boolean retriesWouldHelp = !this.job.policy().hasRetries() && execution().attempt() > 0;
+			logger.warn("{} was interrupted, and its execution for {} will not be retried{}", this.job,
+					execution().scheduledTime(),
+					retriesWouldHelp ? ". To let another instance restart it, set maxRetries on @SingletonJob" : "");
+		}
+	}
+
+	private void recordEnd(ExecutionRecord ended) {
+		// A success replaces a concurrent cancellation. A failure must not, or the
+		// cancelled execution would be retried.
+		boolean succeeded = ended.state() == State.SUCCEEDED;
+		JobHistory updated = this.history.withLatest(ended);
+		updated = succeeded ? updated.withFinalToken() : updated.withEndToken();
+		this.repository.recordEnd(this.job, updated);
+		LeaseControl.of(this.lease).writeOnRelease(JobMetadata.history(this.job, updated));
+		if (!succeeded) {
+			this.repository.completeCancellation(this.job, this.lease.key(), ended);
+		}
+	}
+
+	/**
+	 * Records the loss of the lock without waiting for the work, which may never end. A
+	 * revocation has already been recorded by the operator's instance.
+	 */
+	void onLockLost(LossReason reason) {
+		if (reason == LossReason.REVOKED) {
+			return;
+		}
+		ExecutionRecord lost = (reason == LossReason.SHUTDOWN)
+				? execution().with(State.INTERRUPTED, elapsed(), "It was still running when its instance shut down")
+				: execution().with(State.FAILED, elapsed(), "Lock lost: " + reason);
+		this.repository.recordLockLoss(this.job, this.lease.key(), this.history.withLatest(lost));
+		if (reason == LossReason.SHUTDOWN && !isRetried(lost, nextAfter(lost))) {
+			logInterruptionWithoutRetry();
+		}
+	}
+
+	private Duration elapsed() {
+		return Duration.ofNanos(System.nanoTime() - this.readAtNanos).truncatedTo(ChronoUnit.MILLIS);
+	}
+
+}

@@ -1,0 +1,255 @@
+package io.dlock.internal.job.execution;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+import io.dlock.Lease;
+import io.dlock.LockHolder;
+import io.dlock.LockKind;
+import io.dlock.LockRegistryClosedException;
+import io.dlock.LockStoreUnavailableException;
+import io.dlock.internal.core.InternalRegistry;
+import io.dlock.internal.job.definition.JobDefinition;
+import io.dlock.internal.job.history.ExecutionPlan;
+import io.dlock.internal.job.history.ExecutionPlanner;
+import io.dlock.internal.job.history.JobHistory;
+import io.dlock.internal.job.history.JobMetadata;
+import io.dlock.internal.job.history.JobStateRepository;
+import io.dlock.internal.job.history.MissingOutcomeResolver.PendingOutcome;
+import io.dlock.internal.job.history.StoredJobState;
+import io.dlock.internal.job.scheduling.JobTask;
+import io.dlock.internal.job.scheduling.TaskFiring;
+import org.aopalliance.intercept.MethodInvocation;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Ensures that each scheduled execution of a job runs on one instance.
+ * <p>
+ * When a scheduler calls a job, this class reads the job's history. If an execution is
+ * due, it acquires the lock and records the execution in one atomic command, which the
+ * store rejects if another instance has written the history in the meantime. It never
+ * waits for the lock: if an execution cannot start yet, it schedules another check. See
+ * the {@linkplain io.dlock.internal.job package documentation} for the algorithm, which
+ * starts in {@code claimIfDue}.
+ */
+public final class ExecutionClaimer {
+
+	private static final Duration MAX_TOLERANCE = Duration.ofSeconds(1);
+
+	/** How long polling leaves a due execution to the triggers of the instances. */
+	private static final Duration TRIGGER_HEAD_START = Duration.ofSeconds(1);
+
+	private static final Logger logger = LoggerFactory.getLogger(ExecutionClaimer.class);
+
+	private final JobStateRepository repository;
+
+	private final DirectCallLogger directCallLogger = new DirectCallLogger();
+
+	/**
+	 * The jobs that an outage has kept this instance from checking, until it starts them
+	 * or finds that they are paused or not due.
+	 */
+	private final Set<JobDefinition> uncheckedJobs = ConcurrentHashMap.newKeySet();
+
+	/** The formerly unchecked jobs that this instance then started late. */
+	private final Set<JobDefinition> lateJobs = ConcurrentHashMap.newKeySet();
+
+	/**
+	 * Creates a claimer.
+	 * @param registry supplies the registry, which is not needed until a job is called
+	 */
+	public ExecutionClaimer(Supplier<InternalRegistry> registry) {
+		this.repository = new JobStateRepository(registry);
+	}
+
+	public JobStateRepository repository() {
+		return this.repository;
+	}
+
+	/**
+	 * Claims the execution that is due, together with its lock, if the invocation is a
+	 * scheduled call.
+	 * @param key the job's lock key for this invocation
+	 */
+	public ClaimResult claim(JobDefinition job, String key, MethodInvocation invocation) {
+		TaskFiring scheduled = TaskFiring.find(invocation);
+		if (scheduled == null) {
+			this.directCallLogger.logIfSuspicious(job);
+			return ClaimResult.DIRECT;
+		}
+		if (!scheduled.isManual() && !scheduled.task().isRecurring()) {
+			// A one-time task has no shared scheduled time and runs on every instance.
+			return this.repository.read(job, key).pause().active() ? ClaimResult.SKIPPED : ClaimResult.DIRECT;
+		}
+		scheduled.task().addJob(job);
+		if (scheduled.markCalled(job)) {
+			return new ClaimResult(true, tryClaim(job, key, scheduled).orElse(null));
+		}
+		// The task calls the job again, for example to retry it. That call runs only if
+		// the first one claimed an execution. A manual execution that timed out waiting
+		// for a thread also arrives here, and is skipped.
+		boolean claimed = scheduled.decision(job).exceptionally((failure) -> false).join();
+		return claimed ? ClaimResult.DIRECT : ClaimResult.SKIPPED;
+	}
+
+	/**
+	 * Claims the execution that is due, if any, and completes the firing's decision. A
+	 * failure is reported to the operator of a manual execution, and otherwise retried.
+	 */
+	Optional<ExecutionClaim> tryClaim(JobDefinition job, String key, TaskFiring firing) {
+		try {
+			Optional<ExecutionClaim> claim = claimIfDue(job, key, firing);
+			if (!firing.isManual() && claim.isPresent() && this.uncheckedJobs.contains(job)) {
+				this.lateJobs.add(job);
+				this.uncheckedJobs.remove(job);
+			}
+			firing.decision(job).complete(claim.isPresent());
+			return claim;
+		}
+		catch (RuntimeException ex) {
+			if (!firing.isManual() && !(ex instanceof LockRegistryClosedException)) {
+				if (ex instanceof LockStoreUnavailableException) {
+					this.uncheckedJobs.add(job);
+				}
+				logger.debug("Could not check whether {} is due. Retrying until the store responds", job, ex);
+				firing.task().scheduleCheck(job, tolerance(firing.task()));
+			}
+			firing.decision(job).completeExceptionally(ex);
+			return Optional.empty();
+		}
+	}
+
+	private Optional<ExecutionClaim> claimIfDue(JobDefinition job, String key, TaskFiring firing) {
+		// Triggers still fire during shutdown. Leave the execution to another instance.
+		if (this.repository.registry().isStopping()) {
+			return Optional.empty();
+		}
+		StoredJobState state = this.repository.read(job, key);
+		long readAtNanos = System.nanoTime();
+		JobTask task = firing.task();
+		// The store's clock, so all instances agree on what is due despite clock skew.
+		Instant now = state.now();
+		ExecutionPlan next = firing.isManual() ? ExecutionPlanner.manual(state.history(), now) : state.next(task);
+		if (next.equals(ExecutionPlan.NEVER)) {
+			this.uncheckedJobs.remove(job);
+			logger.debug("{} is paused or has no further scheduled times", job);
+			return Optional.empty();
+		}
+		// Triggers may fire slightly early, but a retry always waits for its full delay.
+		Duration tolerance = tolerance(task);
+		Instant horizon = (next.attempt() > 1) ? now : now.plus(tolerance);
+		if (!state.history().isDue(next, horizon)) {
+			this.uncheckedJobs.remove(job);
+			logger.debug("{} is still running or not due until {}", job, next.dueAt());
+			if (next.dueAt().isAfter(now)) {
+				task.scheduleCheckIfSoon(job, next.dueAt(), now);
+			}
+			return Optional.empty();
+		}
+		if (!firing.isManual() && state.awaitsOutcome(task)) {
+			logger.debug("{} may be due, but the outcome of its last execution has not been reported yet", job);
+			task.scheduleCheck(job, tolerance);
+			return Optional.empty();
+		}
+		LockHolder holder = state.lock().holder();
+		if (holder != null) {
+			logger.debug("{} is due, but its lock is held by {}", job, holder);
+			Duration remaining = holder.remaining();
+			task.scheduleCheck(job, (remaining.compareTo(tolerance) < 0) ? remaining : tolerance);
+			return Optional.empty();
+		}
+		return acquireAndRecord(state, key, firing, next, readAtNanos);
+	}
+
+	private Optional<ExecutionClaim> acquireAndRecord(StoredJobState state, String key, TaskFiring firing,
+			ExecutionPlan next, long readAtNanos) {
+		JobDefinition job = state.job();
+		JobTask task = firing.task();
+		InternalRegistry registry = this.repository.registry();
+		String detail = firing.isManual() ? "Started by " + firing.user() : "";
+		// The compare-and-set: the proposed history carries the token that was read. If
+		// another instance has claimed an execution since then, the stored token is
+		// higher, and the store neither grants the lock nor writes the history.
+		// Otherwise, it stores the history with the fencing token of the new lease.
+		JobHistory proposed = state.history().withStarted(next, state.now(), registry.instanceId(), detail);
+		Lease lease = registry
+			.obtain(key, LockKind.JOB, job.lockOptions(), job.minHold(), JobMetadata.history(job, proposed))
+			.tryAcquire()
+			.orElse(null);
+		if (lease == null) {
+			logger.debug("{} was due, but another instance claimed it first", job);
+			task.scheduleCheck(job, tolerance(task));
+			return Optional.empty();
+		}
+		JobHistory claimed = new JobHistory(lease.fencingToken(), proposed.executions());
+		this.repository.recordStart(job, claimed);
+		ExecutionClaim claim = new ExecutionClaim(this.repository, job, task, lease, claimed, readAtNanos);
+		lease.onLost(claim::onLockLost);
+		return Optional.of(claim);
+	}
+
+	/**
+	 * Returns how early an execution may start, which is also the delay before another
+	 * check: 100 ms for a job that runs every second, and 1 s for a nightly one.
+	 */
+	private static Duration tolerance(JobTask task) {
+		Duration tenthOfInterval = task.schedule().interval().dividedBy(10);
+		return (tenthOfInterval.compareTo(MAX_TOLERANCE) < 0) ? tenthOfInterval : MAX_TOLERANCE;
+	}
+
+	/**
+	 * Processes a periodic poll of a job. Schedules a check for an execution that no
+	 * trigger will start, such as a missed one or the retry of another instance's
+	 * failure.
+	 * @param tasks the tasks that call the job
+	 */
+	public void onPoll(StoredJobState state, List<JobTask> tasks) {
+		this.repository.logCrashes(state);
+		for (JobTask task : tasks) {
+			this.repository.recordSchedule(state, task);
+			if (task.isRecurring() && !task.isCheckInProgress(state.job())) {
+				scheduleCheckIfNeeded(state, task);
+			}
+		}
+	}
+
+	private static void scheduleCheckIfNeeded(StoredJobState state, JobTask task) {
+		JobHistory history = state.history();
+		ExecutionPlan next = state.next(task);
+		// With a fixed rate or delay, the first execution is left to the trigger.
+		boolean dueTimeKnown = task.isJobWithFireTimes() || (task.isJob() && !history.executions().isEmpty());
+		boolean missed = dueTimeKnown && history.isDue(next, state.now().minus(TRIGGER_HEAD_START));
+		if (missed || history.isRetry(next)) {
+			task.scheduleCheckIfSoon(state.job(), next.dueAt(), state.now());
+			return;
+		}
+		// Without this, the retry of a crashed execution would wait for the next poll.
+		PendingOutcome pending = state.pendingOutcome();
+		if (pending != null && task.isJob() && state.job().policy().hasRetries()) {
+			task.scheduleCheckIfSoon(state.job(), pending.deadline(), state.now());
+		}
+	}
+
+	/**
+	 * Logs the jobs that an outage has delayed in one line, once all have been checked.
+	 * The cause was logged when the outage began.
+	 */
+	public void logLateJobs() {
+		if (!this.uncheckedJobs.isEmpty()) {
+			return;
+		}
+		Set<JobDefinition> jobs = Set.copyOf(this.lateJobs);
+		if (this.lateJobs.removeAll(jobs)) {
+			logger.warn("These jobs were late because the lock store was unavailable: {}",
+					jobs.stream().map(JobDefinition::name).sorted().collect(Collectors.joining(", ")));
+		}
+	}
+
+}

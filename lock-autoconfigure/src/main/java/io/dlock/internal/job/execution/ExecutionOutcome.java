@@ -1,0 +1,67 @@
+package io.dlock.internal.job.execution;
+
+import io.dlock.LossReason;
+import io.dlock.NoRetryException;
+import io.dlock.internal.job.history.ExecutionRecord.State;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How the work of a {@link JobMethodInvocation} ended.
+ *
+ * @param failure the exception of the method or its future, or {@code null}
+ * @param lossReason why a lock was lost, or {@code null} if none was
+ * @param stopRequested whether the invocation was stopped before it completed
+ * @param shuttingDown whether a scheduled execution ended during application shutdown
+ */
+record ExecutionOutcome(@Nullable Throwable failure, @Nullable LossReason lossReason, boolean stopRequested,
+		boolean shuttingDown) {
+
+	/** Bounds the search of a cause chain, which may be circular. */
+	private static final int MAX_CAUSE_DEPTH = 100;
+
+	/** Returns the state to record for the execution. */
+	State state() {
+		if (this.lossReason == LossReason.REVOKED) {
+			return State.CANCELLED;
+		}
+		if (forbidsRetry()) {
+			return State.ABANDONED;
+		}
+		if (isLockLostUnexpectedly()) {
+			return State.FAILED;
+		}
+		// Work that was stopped may return normally without having finished.
+		if (this.lossReason != null || this.stopRequested) {
+			return State.INTERRUPTED;
+		}
+		if (this.failure == null) {
+			return State.SUCCEEDED;
+		}
+		// During shutdown, work may fail only because the beans that it uses are closed.
+		return this.shuttingDown ? State.INTERRUPTED : State.FAILED;
+	}
+
+	/** Returns a single line that explains a failure, or an empty string. */
+	String detail() {
+		if (isLockLostUnexpectedly()) {
+			return "Lock lost: " + this.lossReason;
+		}
+		return (this.failure != null) ? this.failure.toString().replaceAll("\\s+", " ") : "";
+	}
+
+	private boolean isLockLostUnexpectedly() {
+		return this.lossReason != null && this.lossReason != LossReason.SHUTDOWN;
+	}
+
+	private boolean forbidsRetry() {
+		Throwable cause = this.failure;
+		for (int depth = 0; cause != null && depth < MAX_CAUSE_DEPTH; depth++) {
+			if (cause instanceof NoRetryException) {
+				return true;
+			}
+			cause = cause.getCause();
+		}
+		return false;
+	}
+
+}

@@ -1,0 +1,85 @@
+package io.dlock.internal.job.history;
+
+import java.time.Duration;
+import java.time.Instant;
+
+import io.dlock.internal.job.definition.JobDefinition;
+import io.dlock.internal.job.scheduling.JobTask;
+import io.dlock.internal.store.LockStore.LockStatus;
+import io.dlock.internal.store.LockStore.Metadata;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The metadata entries that the store keeps with a job's lock. Their names start with the
+ * job's ID, because several jobs can share a lock. Each entry has a token, and the store
+ * ignores a write whose token is lower than the stored one.
+ */
+public final class JobMetadata {
+
+	/** Long enough for jobs that run once a year. */
+	private static final Duration RETENTION = Duration.ofDays(1000);
+
+	private static final String HISTORY_SUFFIX = " runs";
+
+	private JobMetadata() {
+	}
+
+	/** Returns the name of the {@link JobHistory}, which all schedules of a job share. */
+	public static String historyName(JobDefinition job) {
+		return job.id() + HISTORY_SUFFIX;
+	}
+
+	static boolean isHistoryName(String name) {
+		return name.endsWith(HISTORY_SUFFIX);
+	}
+
+	/** Returns the name of the late outcomes, see {@link MissingOutcomeResolver}. */
+	static String lateOutcomesName(JobDefinition job) {
+		return job.id() + " outcomes";
+	}
+
+	/** Returns the name of the {@link JobPause}. */
+	static String pauseName(JobDefinition job) {
+		return job.id() + " paused";
+	}
+
+	/** Returns the name of the timestamp of the latest problem that has been logged. */
+	static String lastLoggedName(JobDefinition job) {
+		return job.id() + " logged";
+	}
+
+	/**
+	 * Returns the name of the timestamp at which any instance first saw a task's
+	 * schedule. Tasks without fire times share one entry.
+	 */
+	static String scheduledSinceName(JobDefinition job, JobTask task) {
+		return job.id() + " since " + (task.isJobWithFireTimes() ? task.schedule().description() : "its start");
+	}
+
+	public static Metadata history(JobDefinition job, JobHistory history) {
+		return history(historyName(job), history);
+	}
+
+	static Metadata history(String name, JobHistory history) {
+		return new Metadata(name, history.writerToken(), history.format(), RETENTION);
+	}
+
+	static Metadata pause(JobDefinition job, JobPause pause) {
+		return new Metadata(pauseName(job), pause.changedAt().toEpochMilli(), pause.format(), RETENTION);
+	}
+
+	/** Returns an entry whose token is a timestamp, so that it can only advance. */
+	static Metadata timestamp(String name, Instant time) {
+		return new Metadata(name, time.toEpochMilli(), "", RETENTION);
+	}
+
+	static @Nullable Instant readTimestamp(LockStatus lock, String name) {
+		String metadata = lock.metadata().get(name);
+		return (metadata != null) ? Instant.ofEpochMilli(Long.parseLong(metadata.split(" ", 2)[0])) : null;
+	}
+
+	static JobHistory readHistory(LockStatus lock, JobDefinition job) {
+		return JobHistory.parse(lock.metadata().get(historyName(job)));
+	}
+
+}

@@ -1,0 +1,270 @@
+package io.dlock.internal.job.history;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+import io.dlock.internal.core.InternalRegistry;
+import io.dlock.internal.job.definition.JobDefinition;
+import io.dlock.internal.job.history.ExecutionRecord.State;
+import io.dlock.internal.job.scheduling.JobTask;
+import io.dlock.internal.store.LockStore.LockStatus;
+import io.dlock.internal.store.LockStore.Metadata;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+import org.springframework.util.Assert;
+
+/**
+ * Reads and writes the shared state of jobs, which is stored as {@link JobMetadata}.
+ * <p>
+ * The repository caches the latest state that it has seen. If the store loses writes, for
+ * example in a Redis failover, the cache keeps this instance from running a scheduled
+ * time again, and the next read restores the lost state. This class is thread-safe.
+ */
+public final class JobStateRepository {
+
+	private static final Logger logger = LoggerFactory.getLogger(JobStateRepository.class);
+
+	private final Supplier<InternalRegistry> registry;
+
+	/** The history that was last read or written, by job id. */
+	private final Map<String, JobHistory> histories = new ConcurrentHashMap<>();
+
+	/** The latest pause or resumption, by job id. */
+	private final Map<String, JobPause> pauses = new ConcurrentHashMap<>();
+
+	/** The outcomes that are missing from the history, by job id. */
+	private final Map<String, MissingOutcomeResolver> outcomes = new ConcurrentHashMap<>();
+
+	/**
+	 * The epoch milliseconds of the latest problem that any instance logged, by job id.
+	 */
+	private final Map<String, Long> lastLogged = new ConcurrentHashMap<>();
+
+	/** How many scheduled times were skipped during local executions, by job name. */
+	private final Map<String, Integer> skippedCounts = new ConcurrentHashMap<>();
+
+	public JobStateRepository(Supplier<InternalRegistry> registry) {
+		this.registry = registry;
+	}
+
+	public InternalRegistry registry() {
+		return this.registry.get();
+	}
+
+	public static String requireKey(JobDefinition job) {
+		String key = job.key();
+		Assert.notNull(key, () -> "The key of job '" + job.name() + "' cannot be computed");
+		return key;
+	}
+
+	/** Reads the current state of a job from the store. */
+	public StoredJobState read(JobDefinition job, String key) {
+		return read(job, registry().describe(key));
+	}
+
+	/**
+	 * Returns the state of a job, given the status of its lock. Updates the cache, and
+	 * restores any state that the store has lost.
+	 */
+	public StoredJobState read(JobDefinition job, LockStatus lock) {
+		Instant loggedAt = Objects.requireNonNullElse(JobMetadata.readTimestamp(lock, JobMetadata.lastLoggedName(job)),
+				Instant.EPOCH);
+		this.lastLogged.merge(job.id(), loggedAt.toEpochMilli(), Math::max);
+		InternalRegistry registry = registry();
+		String key = requireKey(job);
+		Function<Duration, Duration> reconnectWindow = (age) -> registry.reconnectWindow(key, age);
+		MissingOutcomeResolver outcomes = outcomes(job);
+		JobHistory history = applyLateOutcomes(job, lock, readHistory(job, lock));
+		history = outcomes.presumeCrashes(history, lock.time(), registry.commandTimeout(), reconnectWindow, loggedAt);
+		return new StoredJobState(job, lock, history, readPause(job, lock), outcomes.pending(history),
+				outcomes.crashDetectedAt(history));
+	}
+
+	private JobHistory readHistory(JobDefinition job, LockStatus lock) {
+		JobHistory stored = JobMetadata.readHistory(lock, job);
+		long holderToken = StoredJobState.holderToken(lock);
+		String instanceId = registry().instanceId();
+		JobHistory history = Objects.requireNonNull(
+				this.histories.compute(job.id(), (id, cached) -> stored.reconcile(holderToken, instanceId, cached)));
+		// A running execution is not restored: its lock was lost with it, so other
+		// instances would presume that it had crashed.
+		if (history.hasRecordedEnd() && history.isAheadOf(stored)) {
+			writeAsync(job, JobMetadata.history(job, history));
+		}
+		return history;
+	}
+
+	/**
+	 * Applies the late outcomes to a history, and reports those that are recorded only on
+	 * this instance. If two instances overwrite each other's report, the next read
+	 * repairs it.
+	 */
+	private JobHistory applyLateOutcomes(JobDefinition job, LockStatus lock, JobHistory history) {
+		String name = JobMetadata.lateOutcomesName(job);
+		JobHistory reported = JobHistory.parse(lock.metadata().get(name));
+		List<ExecutionRecord> lateOutcomes = outcomes(job).lateOutcomes(history, reported.executions());
+		if (!reported.executions().containsAll(lateOutcomes)) {
+			writeAsync(job, JobMetadata.history(name, new JobHistory(reported.writerToken() + 1, lateOutcomes)));
+		}
+		return MissingOutcomeResolver.apply(history, lateOutcomes);
+	}
+
+	private MissingOutcomeResolver outcomes(JobDefinition job) {
+		return this.outcomes.computeIfAbsent(job.id(), (id) -> new MissingOutcomeResolver());
+	}
+
+	private JobPause readPause(JobDefinition job, LockStatus lock) {
+		JobPause stored = JobPause.parse(lock.metadata().getOrDefault(JobMetadata.pauseName(job), ""));
+		JobPause cached = cachedPause(job);
+		JobPause latest = Objects.requireNonNull(this.pauses.merge(job.id(), stored, JobPause::latest));
+		if (latest.active() != cached.active()) {
+			logger.info("{} was {} at {}", job, latest.format(), latest.changedAt());
+		}
+		if (!latest.equals(stored)) {
+			writeAsync(job, JobMetadata.pause(job, latest));
+		}
+		return latest;
+	}
+
+	public JobPause cachedPause(JobDefinition job) {
+		return this.pauses.getOrDefault(job.id(), JobPause.NONE);
+	}
+
+	public int skippedCount(String jobName) {
+		return this.skippedCounts.getOrDefault(jobName, 0);
+	}
+
+	/** Records when a job first had a task's schedule, unless that is already stored. */
+	public void recordSchedule(StoredJobState state, JobTask task) {
+		String name = JobMetadata.scheduledSinceName(state.job(), task);
+		if (!state.lock().metadata().containsKey(name)) {
+			writeAsync(state.job(), JobMetadata.timestamp(name, state.now()));
+		}
+	}
+
+	/** Caches the start of a local execution, which its claim has already stored. */
+	public void recordStart(JobDefinition job, JobHistory history) {
+		this.histories.put(job.id(), history);
+	}
+
+	/** Caches the end of a local execution, which the release of its lock will store. */
+	public void recordEnd(JobDefinition job, JobHistory history) {
+		ExecutionRecord ended = history.executions().get(0);
+		outcomes(job).remember(ended, true);
+		this.skippedCounts.merge(job.name(), ended.skipped(), Integer::sum);
+		cacheUnlessSuperseded(job, history);
+	}
+
+	/**
+	 * Records that an execution has lost its lock, although it may still be working.
+	 * Otherwise, work that hangs would look like a crash to other instances.
+	 */
+	public void recordLockLoss(JobDefinition job, String key, JobHistory history) {
+		outcomes(job).remember(history.executions().get(0), false);
+		cacheUnlessSuperseded(job, history);
+		registry().writeMetadataEventually(key, JobMetadata.history(job, history));
+	}
+
+	/** If an execution was slow to stop, the next one may already have started. */
+	private void cacheUnlessSuperseded(JobDefinition job, JobHistory history) {
+		this.histories.merge(job.id(), history,
+				(cached, updated) -> (cached.writerToken() > updated.writerToken()) ? cached : updated);
+	}
+
+	/**
+	 * Marks an execution as cancelled if an operator has requested that. The stored
+	 * record is updated rather than replaced, because only it has the operator and the
+	 * time of the request. Scheduled times after the request therefore still run, even if
+	 * the execution took that long to clean up.
+	 */
+	public void completeCancellation(JobDefinition job, String key, ExecutionRecord ended) {
+		CompletableFuture<Void> unused = registry().describeAsync(key).thenAccept((lock) -> {
+			JobHistory stored = JobMetadata.readHistory(lock, job);
+			ExecutionRecord latest = stored.latest();
+			if (latest != null && latest.state() == State.CANCELLING && latest.startedAt().equals(ended.startedAt())) {
+				writeAsync(job,
+						JobMetadata.history(job, stored.withLatest(MissingOutcomeResolver.cancelled(latest, ended))));
+			}
+		});
+	}
+
+	/** Pauses or resumes a job cluster-wide, and returns once the store has confirmed. */
+	public void setPaused(JobDefinition job, boolean paused, String user) {
+		String key = requireKey(job);
+		StoredJobState state = read(job, key);
+		JobPause current = state.pause();
+		if (current.active() != paused) {
+			// The time is also the token, so it must increase even if the clock has not.
+			Instant earliest = current.changedAt().plusMillis(1);
+			JobPause changed = new JobPause(paused, state.now().isAfter(earliest) ? state.now() : earliest, user);
+			registry().writeMetadata(key, JobMetadata.pause(job, changed)).join();
+			this.pauses.merge(job.id(), changed, JobPause::latest);
+		}
+		invalidatePendingClaims(job, key);
+	}
+
+	/**
+	 * Raises the token of the history. Another instance may have found an execution due
+	 * before the pause and stalled, and the store now rejects its claim. If an execution
+	 * holds the lock, the token stays unchanged so that its outcome can be recorded.
+	 */
+	private void invalidatePendingClaims(JobDefinition job, String key) {
+		StoredJobState state = read(job, key);
+		JobHistory history = state.history();
+		if (!history.isLockedByLatest(state.lock().holder())) {
+			// Tokens follow the store's clock, so this also exceeds any lost token.
+			long nowMicros = ChronoUnit.MICROS.between(Instant.EPOCH, state.now());
+			long token = Math.max(history.writerToken() + 1, nowMicros);
+			registry().writeMetadata(key, JobMetadata.history(job, new JobHistory(token, history.executions()))).join();
+		}
+	}
+
+	/**
+	 * Logs the presumed crashes that no instance has logged yet. They are logged oldest
+	 * first, because everything before the latest logged problem counts as logged.
+	 */
+	public void logCrashes(StoredJobState state) {
+		List<ExecutionRecord> crashes = state.history()
+			.executions()
+			.stream()
+			.filter((execution) -> execution.state() == State.FAILED && execution.duration() == null)
+			.sorted(Comparator.comparing(ExecutionRecord::startedAt))
+			.toList();
+		for (ExecutionRecord crash : crashes) {
+			if (markLogged(state.job(), crash.startedAt())) {
+				logger.warn("{} for {} is presumed to have failed on {}. {}", state.job(), crash.scheduledTime(),
+						crash.instanceId(), crash.detail());
+			}
+		}
+	}
+
+	/**
+	 * Marks a problem that all instances can see as logged.
+	 * @param time when the problem occurred
+	 * @return whether this instance is the first to see it, and should therefore log it
+	 */
+	public boolean markLogged(JobDefinition job, Instant time) {
+		if (this.lastLogged.getOrDefault(job.id(), 0L) >= time.toEpochMilli()) {
+			return false;
+		}
+		this.lastLogged.put(job.id(), time.toEpochMilli());
+		writeAsync(job, JobMetadata.timestamp(JobMetadata.lastLoggedName(job), time));
+		return true;
+	}
+
+	/** Failures are ignored, because a later read repeats any write that matters. */
+	private void writeAsync(JobDefinition job, Metadata metadata) {
+		CompletableFuture<Void> unused = registry().writeMetadata(requireKey(job), metadata);
+	}
+
+}

@@ -1,0 +1,99 @@
+package io.dlock.internal.job.history;
+
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+
+import io.dlock.internal.job.definition.JobDefinition;
+import io.dlock.internal.job.history.MissingOutcomeResolver.PendingOutcome;
+import io.dlock.internal.job.scheduling.JobTask;
+import io.dlock.internal.store.LockStore.LockStatus;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state of a job as of one read from the store. Claiming, polling and the dashboard
+ * all start from this state.
+ *
+ * @param history the reconciled history, including executions that the store has lost
+ * @param pause the latest pause or resumption
+ * @param pendingOutcome the wait for the outcome of the latest execution, or {@code null}
+ * @param crashDetectedAt when this instance found that the lock of the latest scheduled
+ * execution had expired, or {@code null} if that execution has not crashed
+ */
+public record StoredJobState(JobDefinition job, LockStatus lock, JobHistory history, JobPause pause,
+		@Nullable PendingOutcome pendingOutcome, @Nullable Instant crashDetectedAt) {
+
+	/** Returns the fencing token of the lock's holder, or 0 if the lock is free. */
+	static long holderToken(LockStatus lock) {
+		return (lock.holder() != null) ? lock.holder().fencingToken() : 0;
+	}
+
+	/** Returns the time of the read, by the store's clock. */
+	public Instant now() {
+		return this.lock.time();
+	}
+
+	/** Returns when any instance first saw the job with a task's schedule. */
+	public Instant scheduledSince(JobTask task) {
+		Instant since = JobMetadata.readTimestamp(this.lock, JobMetadata.scheduledSinceName(this.job, task));
+		return (since != null) ? since : now();
+	}
+
+	/**
+	 * Returns the next execution for this instance. This is where the misfire policy
+	 * applies: scheduled times normally count from the start of this instance, but for a
+	 * job that catches up, they count from when it first had this schedule.
+	 */
+	public ExecutionPlan next(JobTask task) {
+		Instant since = task.startTime(now());
+		if (this.job.policy().catchesUp() && task.isJobWithFireTimes() && scheduledSince(task).isBefore(since)) {
+			since = scheduledSince(task);
+		}
+		return next(task, since, now());
+	}
+
+	private ExecutionPlan next(JobTask task, Instant since, Instant now) {
+		ExecutionPlanner planner = new ExecutionPlanner(task.schedule(), this.job.policy(), this.pause);
+		return planner.next(this.history, since, now, this.crashDetectedAt);
+	}
+
+	/**
+	 * Returns whether the next execution must wait for the outcome of the latest one,
+	 * which may show that nothing is due. The wait is limited to one period, so a crash
+	 * costs a frequent job one more period rather than the whole reconnect window.
+	 */
+	public boolean awaitsOutcome(JobTask task) {
+		return this.pendingOutcome != null
+				&& now().isBefore(this.pendingOutcome.since().plus(task.schedule().interval()));
+	}
+
+	/**
+	 * Returns whether the latest execution has failed and will be retried.
+	 * @param tasks the tasks that call the job on this instance
+	 */
+	public boolean isRetryPending(List<JobTask> tasks) {
+		if (ExecutionPlanner.nextAttempt(this.history.executions(), this.job.policy().maxRetries(), this.pause) == 0) {
+			return false;
+		}
+		// Without a schedule, this instance cannot determine when the retries end.
+		List<JobTask> recurring = tasks.stream().filter(JobTask::isRecurring).toList();
+		return recurring.isEmpty() || recurring.stream().anyMatch((task) -> this.history.isRetry(next(task)));
+	}
+
+	/**
+	 * Returns when the first execution after the latest execution or resumption became
+	 * due, even if no instance was running then. Nothing is due while an outcome is
+	 * awaited.
+	 */
+	public Instant firstDueTime(JobTask task) {
+		if (awaitsOutcome(task)) {
+			return Instant.MAX;
+		}
+		Instant since = task.isJobWithFireTimes() ? scheduledSince(task) : task.startTime(now());
+		ExecutionRecord latest = this.history.latest();
+		Instant endedAt = (latest != null) ? latest.endedAt() : since;
+		Instant idleSince = Collections.max(List.of(since, endedAt, this.pause.resumedAt(now())));
+		return next(task, since, idleSince).dueAt();
+	}
+
+}

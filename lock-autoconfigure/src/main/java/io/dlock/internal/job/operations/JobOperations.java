@@ -1,0 +1,325 @@
+package io.dlock.internal.job.operations;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+import io.dlock.LockHolder;
+import io.dlock.internal.core.InternalRegistry;
+import io.dlock.internal.job.definition.JobCatalog;
+import io.dlock.internal.job.definition.JobDefinition;
+import io.dlock.internal.job.execution.ExecutionClaimer;
+import io.dlock.internal.job.history.JobCancellation;
+import io.dlock.internal.job.history.JobMetadata;
+import io.dlock.internal.job.history.JobStateRepository;
+import io.dlock.internal.job.history.StoredJobState;
+import io.dlock.internal.job.scheduling.FireTimes;
+import io.dlock.internal.job.scheduling.JobSchedulingConfigurer;
+import io.dlock.internal.job.scheduling.JobTask;
+import io.dlock.internal.store.LockStore.LockStatus;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.core.NestedExceptionUtils;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.scheduling.annotation.Scheduled;
+
+/**
+ * Describes, starts, pauses and cancels the jobs of an application context. This class is
+ * thread-safe.
+ */
+public final class JobOperations {
+
+	/** How late an execution may be before its job is reported as overdue. */
+	private static final Duration OVERDUE_THRESHOLD = Duration.ofSeconds(30);
+
+	private final JobCatalog jobs;
+
+	private final ExecutionClaimer claimer;
+
+	private final JobStateRepository repository;
+
+	private final JobSchedulingConfigurer scheduling;
+
+	/** Creates the operations for the jobs of a catalog. */
+	public JobOperations(JobCatalog jobs, ExecutionClaimer claimer, JobSchedulingConfigurer scheduling) {
+		this.jobs = jobs;
+		this.claimer = claimer;
+		this.repository = claimer.repository();
+		this.scheduling = scheduling;
+	}
+
+	/** Returns a report for each job, including its executions on all instances. */
+	public List<JobReport> describe() {
+		return describeAll((state, tasks) -> {
+		});
+	}
+
+	/**
+	 * Starts the due executions that no trigger has started.
+	 * @return a report for each job, or an empty list during shutdown, when a failed read
+	 * does not indicate a problem with a job
+	 */
+	List<JobReport> poll() {
+		List<JobReport> reports = describeAll(this.claimer::onPoll);
+		if (this.repository.registry().isStopping()) {
+			return List.of();
+		}
+		boolean storeAvailable = reports.stream().allMatch((report) -> report.executions() != null);
+		if (storeAvailable) {
+			this.claimer.logLateJobs();
+		}
+		return reports;
+	}
+
+	/**
+	 * Reads all jobs concurrently. The failure of one job does not affect the others.
+	 * @param listener receives each job that could be read, with the tasks that call it
+	 */
+	private List<JobReport> describeAll(BiConsumer<StoredJobState, List<JobTask>> listener) {
+		Map<String, List<JobTask>> tasksByJobId = tasksByJobId();
+		Map<JobDefinition, CompletableFuture<@Nullable LockStatus>> locks = new LinkedHashMap<>();
+		for (JobDefinition job : this.jobs.all()) {
+			// A key that cannot be computed must fail this future rather than the loop.
+			locks.put(job, CompletableFuture.completedFuture(job).thenCompose(this::describeLock));
+		}
+		List<JobReport> reports = new ArrayList<>();
+		locks.forEach((job, future) -> {
+			List<JobTask> tasks = tasksByJobId.getOrDefault(job.id(), List.of());
+			try {
+				LockStatus lock = future.join();
+				reports.add(describe(job, withFallbackTask(job, tasks, lock), lock, listener));
+			}
+			catch (RuntimeException ex) {
+				String failure = String.valueOf(NestedExceptionUtils.getMostSpecificCause(ex).getMessage());
+				reports.add(new JobReport(job.name(), null, describeSchedule(job, tasks), job.policy(), false, null,
+						null, null, null, List.of(), failure));
+			}
+		});
+		return reports;
+	}
+
+	/**
+	 * Completes with the job's lock, or with {@code null} if the store is unavailable.
+	 */
+	private CompletableFuture<@Nullable LockStatus> describeLock(JobDefinition job) {
+		return this.repository.registry()
+			.describeAsync(JobStateRepository.requireKey(job))
+			.exceptionally((failure) -> null);
+	}
+
+	/**
+	 * Assigns the fallback task to a job that has a history but no known task. Scheduled
+	 * code must have called it on another instance, or before a restart.
+	 */
+	private List<JobTask> withFallbackTask(JobDefinition job, List<JobTask> tasks, @Nullable LockStatus lock) {
+		JobTask fallbackTask = this.scheduling.fallbackTask();
+		boolean hasHistory = lock != null && lock.metadata().containsKey(JobMetadata.historyName(job));
+		if (!tasks.isEmpty() || declaresSchedule(job) || !hasHistory || fallbackTask == null) {
+			return tasks;
+		}
+		fallbackTask.addJob(job);
+		return List.of(fallbackTask);
+	}
+
+	private JobReport describe(JobDefinition job, List<JobTask> tasks, @Nullable LockStatus lock,
+			BiConsumer<StoredJobState, List<JobTask>> listener) {
+		String key = JobStateRepository.requireKey(job);
+		String schedule = describeSchedule(job, tasks);
+		String failure = findTriggerFailure(tasks);
+		if (lock == null) {
+			return new JobReport(job.name(), key, schedule, job.policy(), false, null, null, null,
+					this.repository.cachedPause(job), null, failure);
+		}
+		StoredJobState state = this.repository.read(job, lock);
+		listener.accept(state, tasks);
+		Instant nextFireTime = earliest(tasks.stream().filter(JobTask::isRecurring),
+				(task) -> state.next(task).dueAt());
+		Instant since = earliest(tasks.stream(), state::scheduledSince);
+		return new JobReport(job.name(), key, schedule, job.policy(), state.isRetryPending(tasks), nextFireTime,
+				overdueSince(state, tasks), since, state.pause(), state.history().executions(), failure);
+	}
+
+	private static @Nullable String describeSchedule(JobDefinition job, List<JobTask> tasks) {
+		if (tasks.isEmpty()) {
+			return declaresSchedule(job) ? JobReport.NOT_SCHEDULED : null;
+		}
+		return tasks.stream()
+			.map((task) -> task.schedule().description())
+			.distinct()
+			.sorted()
+			.collect(Collectors.joining(", "));
+	}
+
+	private static @Nullable String findTriggerFailure(List<JobTask> tasks) {
+		for (JobTask task : tasks) {
+			FireTimes fireTimes = task.schedule().fireTimes();
+			if (fireTimes != null && fireTimes.failure() != null) {
+				return fireTimes.failure();
+			}
+		}
+		return null;
+	}
+
+	/**
+	 * Returns when an overdue execution was due. A job that other code calls is never
+	 * overdue, because that code may call it conditionally.
+	 */
+	private static @Nullable Instant overdueSince(StoredJobState state, List<JobTask> tasks) {
+		if (state.history().isRunning()) {
+			return null;
+		}
+		Instant dueAt = earliest(tasks.stream().filter((task) -> task.isJob() && task.isRecurring()),
+				state::firstDueTime);
+		return (dueAt != null && dueAt.isBefore(state.now().minus(OVERDUE_THRESHOLD))) ? dueAt : null;
+	}
+
+	/**
+	 * Returns the earliest of the tasks' times, where {@link Instant#MAX} means never.
+	 */
+	private static @Nullable Instant earliest(Stream<JobTask> tasks, Function<JobTask, Instant> time) {
+		return tasks.map(time).filter(Instant.MAX::isAfter).min(Comparator.naturalOrder()).orElse(null);
+	}
+
+	/**
+	 * Marks an overdue job as logged. The time is truncated because a fixed rate may
+	 * count from the start of each instance, so instances compute slightly different
+	 * times.
+	 * @return whether the job is overdue and no other instance has logged that
+	 */
+	boolean markOverdueLogged(JobReport report) {
+		JobDefinition job = findJob(report.name());
+		Instant since = report.overdueSince();
+		return job != null && since != null && this.repository.markLogged(job, since.truncatedTo(ChronoUnit.MINUTES));
+	}
+
+	int skippedCount(String name) {
+		return this.repository.skippedCount(name);
+	}
+
+	/**
+	 * Returns the {@code @Scheduled} methods that run on every instance, without a lock.
+	 */
+	public List<String> unprotectedTasks() {
+		return this.scheduling.tasks()
+			.stream()
+			.filter((task) -> task.isScheduledMethod() && task.jobIds().isEmpty())
+			.map(JobTask::toString)
+			.distinct()
+			.sorted()
+			.toList();
+	}
+
+	boolean isSchedulingEnabled() {
+		return this.scheduling.fallbackTask() != null;
+	}
+
+	/** Returns the jobs that a scheduler can call, which are those without parameters. */
+	Stream<JobDefinition> schedulableJobs() {
+		return this.jobs.all().stream().filter((job) -> !job.hasParameters());
+	}
+
+	/** Finds the jobs that declare a schedule which is not active on this instance. */
+	List<JobDefinition> findUnscheduled() {
+		Map<String, List<JobTask>> tasks = tasksByJobId();
+		return schedulableJobs().filter((job) -> !tasks.containsKey(job.id()) && declaresSchedule(job)).toList();
+	}
+
+	private static boolean declaresSchedule(JobDefinition job) {
+		return AnnotatedElementUtils.getMergedRepeatableAnnotations(job.method(), Scheduled.class)
+			.stream()
+			.anyMatch(JobOperations::isRecurring);
+	}
+
+	private static boolean isRecurring(Scheduled scheduled) {
+		return !scheduled.cron().isEmpty() || scheduled.fixedRate() >= 0 || !scheduled.fixedRateString().isEmpty()
+				|| scheduled.fixedDelay() >= 0 || !scheduled.fixedDelayString().isEmpty();
+	}
+
+	/** Returns the tasks that call each job, or else the fallback task if it has one. */
+	private Map<String, List<JobTask>> tasksByJobId() {
+		Map<String, List<JobTask>> tasks = new HashMap<>();
+		for (JobTask task : this.scheduling.tasks()) {
+			for (String jobId : task.jobIds()) {
+				tasks.computeIfAbsent(jobId, (id) -> new ArrayList<>()).add(task);
+			}
+		}
+		JobTask fallbackTask = this.scheduling.fallbackTask();
+		if (fallbackTask != null) {
+			for (String jobId : fallbackTask.jobIds()) {
+				tasks.putIfAbsent(jobId, List.of(fallbackTask));
+			}
+		}
+		return tasks;
+	}
+
+	private @Nullable JobDefinition findJob(String name) {
+		return this.jobs.all().stream().filter((job) -> job.name().equals(name)).findFirst().orElse(null);
+	}
+
+	/**
+	 * Starts a manual execution of a scheduled job on this instance.
+	 * @param name the name of the job, see {@link JobReport#name()}
+	 * @param user who starts the job, for the history
+	 * @return the id of this instance, or empty if the job is not scheduled here
+	 * @throws IllegalStateException if the job's lock is held
+	 */
+	public Optional<String> start(String name, String user) {
+		JobDefinition job = findJob(name);
+		List<JobTask> tasks = (job != null) ? tasksByJobId().get(job.id()) : null;
+		if (job == null || tasks == null) {
+			return Optional.empty();
+		}
+		InternalRegistry registry = this.repository.registry();
+		// The job's own recurring schedule is the best source of its scheduler.
+		JobTask task = Collections.max(tasks, Comparator.comparing(JobTask::isJob).thenComparing(JobTask::isRecurring));
+		if (!task.startManually(job, user).join()) {
+			LockHolder holder = registry.describe(JobStateRepository.requireKey(job)).holder();
+			throw new IllegalStateException("The lock of job '%s' is held by %s".formatted(name,
+					(holder != null) ? holder.instanceId() : "another instance. Try again"));
+		}
+		return Optional.of(registry.instanceId());
+	}
+
+	/**
+	 * Pauses or resumes the schedule of a job on all instances. A pause affects neither a
+	 * running execution nor manual ones.
+	 * @param name the name of the job, see {@link JobReport#name()}
+	 * @param paused {@code true} to pause the job, {@code false} to resume it
+	 * @param user who pauses or resumes the job
+	 * @return whether the job has a schedule in this context
+	 */
+	public boolean setPaused(String name, boolean paused, String user) {
+		JobDefinition job = findJob(name);
+		if (job == null || !(declaresSchedule(job) || tasksByJobId().containsKey(job.id()))) {
+			return false;
+		}
+		this.repository.setPaused(job, paused, user);
+		return true;
+	}
+
+	/**
+	 * Cancels the running execution of a job, on any instance, or else the retries of its
+	 * failed execution.
+	 * @param name the name of the job, see {@link JobReport#name()}
+	 * @param user who cancels the job, for the history
+	 * @return whether there was an execution to cancel
+	 */
+	public boolean cancel(String name, String user) {
+		JobDefinition job = findJob(name);
+		return job != null && JobCancellation.cancel(this.repository.registry(), job, user);
+	}
+
+}

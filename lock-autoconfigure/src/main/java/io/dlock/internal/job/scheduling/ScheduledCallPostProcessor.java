@@ -1,0 +1,74 @@
+package io.dlock.internal.job.scheduling;
+
+import java.util.stream.Stream;
+
+import io.dlock.internal.aop.PreLockCheckPostProcessor;
+import io.dlock.internal.job.definition.JobCatalog;
+import org.aopalliance.intercept.MethodInterceptor;
+import org.aopalliance.intercept.MethodInvocation;
+
+import org.springframework.aop.Advisor;
+import org.springframework.aop.Pointcut;
+import org.springframework.aop.framework.Advised;
+import org.springframework.aop.support.DefaultPointcutAdvisor;
+import org.springframework.aop.support.Pointcuts;
+import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
+import org.springframework.beans.factory.support.MergedBeanDefinitionPostProcessor;
+import org.springframework.beans.factory.support.RootBeanDefinition;
+import org.springframework.scheduling.annotation.AsyncAnnotationAdvisor;
+import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.scheduling.annotation.Schedules;
+
+/**
+ * Adds an outermost advisor that attaches the thread's {@link TaskFiring} to the call of
+ * a job, before {@code @Async} switches threads or {@code @Retryable} invokes it again.
+ * <p>
+ * Like {@link PreLockCheckPostProcessor}, this is a
+ * {@link MergedBeanDefinitionPostProcessor} only in order to see the final advisor chain.
+ */
+public final class ScheduledCallPostProcessor implements MergedBeanDefinitionPostProcessor {
+
+	private static final Pointcut SCHEDULED_METHODS = Pointcuts.union(
+			new AnnotationMatchingPointcut(null, Scheduled.class, true),
+			new AnnotationMatchingPointcut(null, Schedules.class, true));
+
+	/** Whether the advisor of this post-processor has identified a call as scheduled. */
+	public static boolean isScheduled(MethodInvocation invocation) {
+		return TaskFiring.isAttached(invocation);
+	}
+
+	@Override
+	public void postProcessMergedBeanDefinition(RootBeanDefinition definition, Class<?> type, String beanName) {
+	}
+
+	@Override
+	public Object postProcessAfterInitialization(Object bean, String beanName) {
+		if (!(bean instanceof Advised proxy) || proxy.isFrozen()) {
+			return bean;
+		}
+		if (JobCatalog.hasLockAdvice(proxy)) {
+			proxy.addAdvisor(0, attachingAdvisor(JobCatalog.JOB_METHODS));
+		}
+		if (Stream.of(proxy.getAdvisors()).anyMatch(AsyncAnnotationAdvisor.class::isInstance)) {
+			propagateScheduledCalls(proxy);
+		}
+		return bean;
+	}
+
+	/**
+	 * Carries the scheduled call of an {@code @Async @Scheduled} method over to the
+	 * executor's thread. A job that the method calls would otherwise see a direct call,
+	 * and neither respect a pause nor run only once.
+	 */
+	private static void propagateScheduledCalls(Advised proxy) {
+		MethodInterceptor restore = TaskFiring::proceedWithAttached;
+		proxy.addAdvisor(0, attachingAdvisor(SCHEDULED_METHODS));
+		proxy.addAdvisor(new DefaultPointcutAdvisor(SCHEDULED_METHODS, restore));
+	}
+
+	private static Advisor attachingAdvisor(Pointcut pointcut) {
+		MethodInterceptor attach = TaskFiring::attach;
+		return new DefaultPointcutAdvisor(pointcut, attach);
+	}
+
+}

@@ -1,0 +1,76 @@
+package io.dlock.internal.job.definition;
+
+import java.time.Duration;
+import java.util.Map;
+
+import io.dlock.annotation.MisfirePolicy;
+import io.dlock.annotation.SingletonJob;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+import org.springframework.core.annotation.MergedAnnotation;
+import org.springframework.mock.env.MockEnvironment;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+
+/**
+ * Tests for {@link JobPolicyParser}.
+ */
+class JobPolicyParserTests {
+
+	private final MockEnvironment environment = new MockEnvironment().withProperty("retries", "5")
+		.withProperty("delay", "2m");
+
+	@Test
+	void parseWhenNothingIsSetNeitherRetriesNorCatchesUp() {
+		assertThat(parse(Map.of())).isEqualTo(JobPolicy.NONE);
+	}
+
+	@Test
+	void parseKeepsRetriesAndMisfireIndependent() {
+		assertThat(parse(Map.of("maxRetries", 3))).isEqualTo(new JobPolicy(3, null, MisfirePolicy.SKIP));
+		assertThat(parse(Map.of("misfire", MisfirePolicy.RUN_ONCE)))
+			.isEqualTo(new JobPolicy(0, null, MisfirePolicy.RUN_ONCE));
+	}
+
+	@Test
+	void parseResolvesPlaceholders() {
+		assertThat(parse(Map.of("maxRetries", 1, "maxRetriesString", "${retries}", "retryDelay", "${delay}")))
+			.isEqualTo(new JobPolicy(5, Duration.ofMinutes(2), MisfirePolicy.SKIP));
+	}
+
+	@Test
+	void parseWhenPlaceholdersAreEmptyUsesDefaults() {
+		assertThat(parse(Map.of("maxRetries", 1, "maxRetriesString", "${missing:}", "retryDelay", "${missing:}")))
+			.isEqualTo(new JobPolicy(1, null, MisfirePolicy.SKIP));
+	}
+
+	@Test
+	void parseWhenPlaceholderDisablesRetriesAcceptsDelay() {
+		assertThat(parse(Map.of("maxRetriesString", "${missing:0}", "retryDelay", "1s")).hasRetries()).isFalse();
+	}
+
+	@Test
+	void parseWhenDelayIsSetWithoutRetriesThrowsException() {
+		assertThatIllegalStateException().isThrownBy(() -> parse(Map.of("retryDelay", "1s")))
+			.withMessageContaining("Set maxRetries or remove retryDelay");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "maxRetriesString, -1", "maxRetriesString, many", "retryDelay, 10", "retryDelay, -1s",
+			"retryDelay, soon", "retryDelay, 366d" })
+	void parseWhenValueIsInvalidNamesAttribute(String attribute, String value) {
+		assertThatIllegalStateException().isThrownBy(() -> parse(Map.of("maxRetries", 1, attribute, value)))
+			.withMessageStartingWith(attribute)
+			.withMessageContaining(value);
+	}
+
+	private JobPolicy parse(Map<String, ?> attributes) {
+		SingletonJob job = MergedAnnotation.of(SingletonJob.class, attributes).synthesize();
+		return new JobPolicyParser((attribute, value) -> this.environment.resolveRequiredPlaceholders(value))
+			.parse(job);
+	}
+
+}
