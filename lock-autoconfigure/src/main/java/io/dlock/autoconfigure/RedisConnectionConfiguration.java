@@ -5,11 +5,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
 
-import io.dlock.internal.store.redis.ConnectionFactories;
-import io.dlock.internal.store.redis.DedicatedConnectionFactory;
-import io.dlock.internal.store.redis.HandshakeTimeoutCustomizer;
-import io.dlock.internal.store.redis.RotatingCredentials;
-import io.dlock.internal.store.redis.RotatingCredentials.Settings;
+import io.dlock.internal.store.redis.client.ConnectionFactories;
+import io.dlock.internal.store.redis.client.DedicatedConnectionFactory;
+import io.dlock.internal.store.redis.client.HandshakeTimeoutCustomizer;
+import io.dlock.internal.store.redis.client.RotatingCredentials;
+import io.dlock.internal.store.redis.client.RotatingCredentials.Settings;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.ClientOptions.DisconnectedBehavior;
 import io.lettuce.core.ClientOptions.ReauthenticateBehavior;

@@ -4,9 +4,9 @@ import java.time.Duration;
 
 import io.dlock.internal.lifecycle.ConnectionFactoryPrerequisite;
 import io.dlock.internal.store.LockStore;
-import io.dlock.internal.store.redis.ConnectionFactories;
 import io.dlock.internal.store.redis.RedisLockStore;
 import io.dlock.internal.store.redis.RedisStoreSettings;
+import io.dlock.internal.store.redis.client.ConnectionFactories;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.lettuce.core.RedisClient;
 import org.slf4j.Logger;

@@ -1,7 +1,7 @@
 package io.dlock.internal.lifecycle;
 
 import io.dlock.LockRegistryClosedException;
-import io.dlock.internal.store.redis.DedicatedConnectionFactory;
+import io.dlock.internal.store.redis.client.DedicatedConnectionFactory;
 
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;

@@ -23,7 +23,7 @@ public final class DlockBlockHoundIntegration implements BlockHoundIntegration {
 			.allowBlockingCallsInside("io.lettuce.core.protocol.SharedLock", "incrementWriters")
 			// A Redis handshake waits up to 100 ms for another thread to read
 			// credentials.
-			.allowBlockingCallsInside("io.dlock.internal.store.redis.RotatingCredentials", "refresh");
+			.allowBlockingCallsInside("io.dlock.internal.store.redis.client.RotatingCredentials", "refresh");
 	}
 
 }

@@ -15,6 +15,7 @@ import java.util.stream.Stream;
 
 import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.StoreTimer;
+import io.dlock.internal.store.redis.client.RedisErrors;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.api.StatefulRedisConnection;

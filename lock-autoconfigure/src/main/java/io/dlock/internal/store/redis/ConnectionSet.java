@@ -16,6 +16,7 @@ import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.StoreTimer;
+import io.dlock.internal.store.redis.client.RedisErrors;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisConnectionStateListener;
 import io.lettuce.core.api.StatefulConnection;

@@ -7,6 +7,7 @@ import java.util.function.Consumer;
 
 import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.StoreTimer;
+import io.dlock.internal.store.redis.client.RedisErrors;
 import io.lettuce.core.RedisURI;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

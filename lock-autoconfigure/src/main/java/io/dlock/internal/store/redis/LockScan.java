@@ -10,6 +10,7 @@ import java.util.stream.Stream;
 import io.dlock.internal.store.CorruptLockDataException;
 import io.dlock.internal.store.LockStore.LockListing;
 import io.dlock.internal.store.LockStore.LockStatus;
+import io.dlock.internal.store.redis.client.RedisErrors;
 import io.lettuce.core.ScanArgs;
 import io.lettuce.core.ScanCursor;
 import io.lettuce.core.api.async.RedisAsyncCommands;

@@ -9,8 +9,9 @@ import java.util.concurrent.TimeUnit;
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.StoreTimer;
+import io.dlock.internal.store.redis.client.ConnectionFactories;
+import io.dlock.internal.store.redis.client.RedisErrors;
 import io.lettuce.core.AbstractRedisClient;
-import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisURI;
@@ -267,7 +268,7 @@ final class RedisConnector {
 	private ConnectionSet openWithTimeout(@Nullable MasterConfiguration master) {
 		CompletableFuture<Void> attempt = new CompletableFuture<>();
 		// An attempt consists of up to five handshakes, two of which discover a cluster.
-		Duration limit = ATTEMPT_TIMEOUT.plus(connectTimeout(this.factory).multipliedBy(5));
+		Duration limit = ATTEMPT_TIMEOUT.plus(ConnectionFactories.connectTimeout(this.factory).multipliedBy(5));
 		CompletableFuture<Void> unused = this.timer.withTimeout(attempt, limit).exceptionally((timeout) -> {
 			this.thread.interrupt();
 			return null;
@@ -278,14 +279,6 @@ final class RedisConnector {
 		finally {
 			attempt.complete(null);
 		}
-	}
-
-	static Duration connectTimeout(LettuceConnectionFactory factory) {
-		return factory.getClientConfiguration()
-			.getClientOptions()
-			.orElseGet(ClientOptions::create)
-			.getSocketOptions()
-			.getConnectTimeout();
 	}
 
 	private ConnectionSet open(@Nullable MasterConfiguration master) {

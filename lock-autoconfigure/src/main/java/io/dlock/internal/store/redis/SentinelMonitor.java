@@ -14,6 +14,8 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Collectors;
 
+import io.dlock.internal.store.redis.client.ConnectionFactories;
+import io.dlock.internal.store.redis.client.RedisErrors;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisCredentialsProvider;
@@ -108,8 +110,8 @@ final class SentinelMonitor {
 		uri.setSsl(client.isUseSsl());
 		uri.setVerifyPeer(client.getVerifyMode());
 		uri.setStartTls(client.isStartTls());
-		uri.setTimeout(RedisConnector.connectTimeout(this.factory)); // limits the
-																		// handshake
+		// Limits the handshake.
+		uri.setTimeout(ConnectionFactories.connectTimeout(this.factory));
 		client.getClientName().ifPresent(uri::setClientName);
 		return uri;
 	}

@@ -13,6 +13,7 @@ import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 
 import io.dlock.internal.store.StoreTimer;
+import io.dlock.internal.store.redis.client.RedisErrors;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisURI;

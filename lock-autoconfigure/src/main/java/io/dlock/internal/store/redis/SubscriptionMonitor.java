@@ -8,6 +8,7 @@ import java.util.function.Supplier;
 
 import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.StoreTimer;
+import io.dlock.internal.store.redis.client.RedisErrors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

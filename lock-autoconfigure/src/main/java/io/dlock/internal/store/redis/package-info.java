@@ -9,8 +9,7 @@
  * whole when it is lost.
  * <li>{@code FailoverCoordinator} is the entry point for Sentinel. The steps below do not
  * apply to Redis Cluster, whose failovers {@code ClusterConnections} handles.
- * <li>{@code DedicatedConnectionFactory} and {@code RotatingCredentials} connect with the
- * application's current settings.
+ * <li>The {@code client} package connects with the application's current settings.
  * </ol>
  *
  * <h2>Sentinel failover</h2>

@@ -1,8 +1,9 @@
-package io.dlock.internal.store.redis;
+package io.dlock.internal.store.redis.client;
 
+import java.time.Duration;
 import java.util.Objects;
 
-import io.dlock.internal.store.redis.RotatingCredentials.Settings;
+import io.dlock.internal.store.redis.client.RotatingCredentials.Settings;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.SslOptions;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +29,15 @@ public final class ConnectionFactories {
 	public static RedisConfiguration configuration(LettuceConnectionFactory factory) {
 		return (RedisConfiguration) Objects
 			.requireNonNull(new DirectFieldAccessor(target(factory)).getPropertyValue("configuration"));
+	}
+
+	/** Returns how long the factory's client waits for a socket to connect. */
+	public static Duration connectTimeout(LettuceConnectionFactory factory) {
+		return factory.getClientConfiguration()
+			.getClientOptions()
+			.orElseGet(ClientOptions::create)
+			.getSocketOptions()
+			.getConnectTimeout();
 	}
 
 	/** Unwraps a scoped proxy, whose fields are not initialized. */

@@ -1,4 +1,4 @@
-package io.dlock.internal.store.redis;
+package io.dlock.internal.store.redis.client;
 
 import java.io.IOException;
 import java.security.GeneralSecurityException;

@@ -1,4 +1,4 @@
-package io.dlock.internal.store.redis;
+package io.dlock.internal.store.redis.client;
 
 import java.util.List;
 import java.util.Objects;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Classifies the errors of Redis and Lettuce, and appends advice to the common ones.
  */
-final class RedisErrors {
+public final class RedisErrors {
 
 	/** The first remedy that matches an error applies. */
 	private static final List<Remedy> REMEDIES = List.of(
@@ -82,7 +82,7 @@ final class RedisErrors {
 	}
 
 	/** Translates the failure of a command. */
-	static Throwable translate(Throwable failure) {
+	public static Throwable translate(Throwable failure) {
 		Throwable cause = unwrap(failure);
 		if (cause instanceof RedisCommandExecutionException) {
 			return rejection(String.valueOf(cause.getMessage()));
@@ -94,7 +94,7 @@ final class RedisErrors {
 	 * Translates a failure to connect for the first time.
 	 * @param addressHint how the application's own connection differs, or an empty string
 	 */
-	static Throwable translateConnectFailure(Throwable failure, String addressHint) {
+	public static Throwable translateConnectFailure(Throwable failure, String addressHint) {
 		Throwable cause = unwrap(failure);
 		return connectionFailure(withAdvice(describe(cause), false) + addressHint, cause);
 	}
@@ -103,7 +103,7 @@ final class RedisErrors {
 	 * Translates a failure to reconnect. The address, the topology, TLS and the timeouts
 	 * have worked before, so the result gives no advice about them.
 	 */
-	static Throwable translateReconnectFailure(Throwable failure) {
+	public static Throwable translateReconnectFailure(Throwable failure) {
 		Throwable cause = unwrap(failure);
 		return connectionFailure(withAdvice(describe(cause), true), cause);
 	}
@@ -114,7 +114,7 @@ final class RedisErrors {
 	}
 
 	/** Creates the exception for an error reply of Redis. */
-	static CommandRejectedException rejection(String error) {
+	public static CommandRejectedException rejection(String error) {
 		String message = withAdvice(error, false);
 		return error.contains("WRONGTYPE") ? new CorruptLockDataException(message)
 				: new CommandRejectedException(message);
@@ -131,29 +131,29 @@ final class RedisErrors {
 	}
 
 	/** Returns whether authentication or authorization failed, so a retry is futile. */
-	static boolean isAccessDenied(Throwable failure) {
+	public static boolean isAccessDenied(Throwable failure) {
 		return ACCESS_DENIED.matcher(describe(failure)).find();
 	}
 
 	/** Returns whether a translated failure has an error code such as READONLY. */
-	static boolean hasErrorCode(Throwable failure, String code) {
+	public static boolean hasErrorCode(Throwable failure, String code) {
 		return failure instanceof CommandRejectedException && describe(failure).startsWith(code);
 	}
 
 	/** Returns whether Redis responded with an error, as opposed to not responding. */
-	static boolean isRejection(Throwable failure) {
+	public static boolean isRejection(Throwable failure) {
 		return causes(failure).anyMatch((cause) -> cause instanceof RedisCommandExecutionException
 				|| cause instanceof CommandRejectedException);
 	}
 
-	static boolean isTimeout(@Nullable Throwable failure) {
+	public static boolean isTimeout(@Nullable Throwable failure) {
 		if (failure instanceof CompletionException) {
 			return isTimeout(failure.getCause());
 		}
 		return failure instanceof TimeoutException || failure instanceof RedisCommandTimeoutException;
 	}
 
-	static Throwable unwrap(Throwable failure) {
+	public static Throwable unwrap(Throwable failure) {
 		Throwable cause = failure.getCause();
 		if (failure instanceof CompletionException && cause != null) {
 			return unwrap(cause);
@@ -162,7 +162,7 @@ final class RedisErrors {
 	}
 
 	/** Returns the distinct messages of a failure and its causes on one line. */
-	static String describe(Throwable failure) {
+	public static String describe(Throwable failure) {
 		return causes(failure).map(RedisErrors::message)
 			.map((message) -> message.replaceAll("\\s+", " "))
 			// Lettuce always prints an address like this, even if its name was resolved.

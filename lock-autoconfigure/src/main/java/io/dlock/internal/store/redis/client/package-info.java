@@ -1,0 +1,8 @@
+/**
+ * Connects Lettuce with the application's current settings and credentials, and
+ * classifies its errors. The store and the Sentinel client both build on this package.
+ */
+@NullMarked
+package io.dlock.internal.store.redis.client;
+
+import org.jspecify.annotations.NullMarked;
