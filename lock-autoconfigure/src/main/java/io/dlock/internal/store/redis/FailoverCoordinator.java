@@ -8,6 +8,8 @@ import java.util.function.Consumer;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.StoreTimer;
 import io.dlock.internal.store.redis.client.RedisErrors;
+import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
+import io.dlock.internal.store.redis.sentinel.SentinelMonitor;
 import io.lettuce.core.RedisURI;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -19,7 +21,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * Moves this instance to the new master in a Sentinel failover. The package documentation
  * describes the algorithm.
  * <p>
- * A {@link SentinelPoller} thread starts the move by calling
+ * A {@code SentinelPoller} thread starts the move by calling
  * {@link #disconnectIfMasterReplaced()}. That wakes the thread of the
  * {@link RedisConnector}, which calls {@link #awaitMaster()} and connects. It calls
  * {@link #watch} and {@link #prepare} before the new connections are used, and

@@ -11,6 +11,7 @@ import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.StoreTimer;
 import io.dlock.internal.store.redis.client.ConnectionFactories;
 import io.dlock.internal.store.redis.client.RedisErrors;
+import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
 import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisConnectionException;

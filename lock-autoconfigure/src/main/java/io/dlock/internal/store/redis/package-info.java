@@ -7,8 +7,9 @@
  * resources of this package; start with {@code keys.lua}, which describes the data.
  * <li>{@code RedisConnector} keeps one {@code ConnectionSet} open, and replaces it as a
  * whole when it is lost.
- * <li>{@code FailoverCoordinator} is the entry point for Sentinel. The steps below do not
- * apply to Redis Cluster, whose failovers {@code ClusterConnections} handles.
+ * <li>{@code FailoverCoordinator} follows the master that the {@code sentinel} package
+ * reports. The steps below do not apply to Redis Cluster, whose failovers
+ * {@code ClusterConnections} handles.
  * <li>The {@code client} package connects with the application's current settings.
  * </ol>
  *

@@ -15,6 +15,7 @@ import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.RecordingListener;
 import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreClient;
+import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
 import io.dlock.testing.TestConnectionFactories;
@@ -380,7 +381,7 @@ class MasterSwitchTests extends RedisTestSupport {
 		client.tryAcquireWithMetadata("job", 1, 0, "running");
 		requireReplicas(1);
 		announceFailover(0, 1, 2);
-		await().during(MasterSelector.DEMOTION_TIME)
+		await().during(MasterConfiguration.DEMOTION_TIME)
 			.until(() -> this.promoted.cli("PUBSUB", "CHANNELS").contains("dlock"));
 		assertThatIllegalStateException().isThrownBy(() -> client.releaseWithRetention("other", 2, LONG_TTL));
 		requireReplicas(0);

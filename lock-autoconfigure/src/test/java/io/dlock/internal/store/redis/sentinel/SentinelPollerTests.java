@@ -1,4 +1,4 @@
-package io.dlock.internal.store.redis;
+package io.dlock.internal.store.redis.sentinel;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

@@ -1,4 +1,6 @@
-package io.dlock.internal.store.redis;
+package io.dlock.internal.store.redis.sentinel;
+
+import java.time.Duration;
 
 /**
  * The master as reported by a sentinel.
@@ -8,7 +10,13 @@ package io.dlock.internal.store.redis;
  * @param epoch the configuration epoch, which increases with each failover, or
  * {@link #UNKNOWN_EPOCH} if the sentinel does not disclose it
  */
-record MasterConfiguration(String host, int port, long epoch) {
+public record MasterConfiguration(String host, int port, long epoch) {
+
+	/**
+	 * An upper bound for how long a former master accepts writes. The sentinels demote it
+	 * after about 10 seconds.
+	 */
+	public static final Duration DEMOTION_TIME = Duration.ofSeconds(15);
 
 	static final long UNKNOWN_EPOCH = -1;
 
@@ -20,11 +28,11 @@ record MasterConfiguration(String host, int port, long epoch) {
 		return this.epoch != UNKNOWN_EPOCH;
 	}
 
-	boolean hasSameAddress(MasterConfiguration other) {
+	public boolean hasSameAddress(MasterConfiguration other) {
 		return this.host.equals(other.host) && this.port == other.port;
 	}
 
-	String address() {
+	public String address() {
 		return this.host + ":" + this.port;
 	}
 

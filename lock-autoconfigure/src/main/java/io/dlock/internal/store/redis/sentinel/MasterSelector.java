@@ -1,4 +1,4 @@
-package io.dlock.internal.store.redis;
+package io.dlock.internal.store.redis.sentinel;
 
 import java.time.Duration;
 import java.util.Comparator;
@@ -23,12 +23,6 @@ import org.jspecify.annotations.Nullable;
  * All times are values of {@link System#nanoTime()}. This class is not thread-safe.
  */
 final class MasterSelector {
-
-	/**
-	 * An upper bound for how long a former master accepts writes. The sentinels demote it
-	 * after about 10 seconds.
-	 */
-	static final Duration DEMOTION_TIME = Duration.ofSeconds(15);
 
 	/** A sentinel that has been silent for longer than this has no vote. */
 	private static final Duration REPORT_LIFETIME = Duration.ofMillis(500);
@@ -213,7 +207,7 @@ final class MasterSelector {
 	}
 
 	private static boolean hasDemotionTimeElapsed(long since, long now) {
-		return now - since >= DEMOTION_TIME.toNanos();
+		return now - since >= MasterConfiguration.DEMOTION_TIME.toNanos();
 	}
 
 	/**

@@ -1,4 +1,4 @@
-package io.dlock.internal.store.redis;
+package io.dlock.internal.store.redis.sentinel;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -37,7 +37,7 @@ import org.springframework.data.redis.connection.lettuce.RedisCredentialsProvide
  * <p>
  * This class is thread-safe.
  */
-final class SentinelMonitor {
+public final class SentinelMonitor {
 
 	private static final Logger logger = LoggerFactory.getLogger(SentinelMonitor.class);
 
@@ -79,7 +79,7 @@ final class SentinelMonitor {
 	 * Creates a monitor for the sentinels of a connection factory.
 	 * @param onMasterChange called on a polling thread when the master has been replaced
 	 */
-	SentinelMonitor(LettuceConnectionFactory factory, Runnable onMasterChange) {
+	public SentinelMonitor(LettuceConnectionFactory factory, Runnable onMasterChange) {
 		RedisSentinelConfiguration configuration = Objects.requireNonNull(factory.getSentinelConfiguration());
 		RedisCredentialsProviderFactory credentials = factory.getClientConfiguration()
 			.getRedisCredentialsProviderFactory()
@@ -117,13 +117,13 @@ final class SentinelMonitor {
 	}
 
 	/** Returns the URI for connections to the given master. */
-	RedisURI uri(MasterConfiguration master) {
+	public RedisURI uri(MasterConfiguration master) {
 		RedisURI uri = uri(master.host(), master.port(), this.masterCredentials);
 		uri.setDatabase(this.database);
 		return uri;
 	}
 
-	void start() {
+	public void start() {
 		this.pollers.forEach(SentinelPoller::start);
 	}
 
@@ -180,7 +180,7 @@ final class SentinelMonitor {
 	 * waits for the other sentinels, because the first one may be lagging.
 	 * @throws RedisConnectionException if all sentinels have failed
 	 */
-	MasterConfiguration awaitMaster() throws InterruptedException {
+	public MasterConfiguration awaitMaster() throws InterruptedException {
 		this.lock.lock();
 		try {
 			while (!this.stopped) {
@@ -214,7 +214,7 @@ final class SentinelMonitor {
 	}
 
 	/** Returns whether the given server is still the master of a running store. */
-	boolean isMaster(MasterConfiguration server) {
+	public boolean isMaster(MasterConfiguration server) {
 		this.lock.lock();
 		try {
 			return !this.stopped && this.selector.isSelected(server);
@@ -225,7 +225,7 @@ final class SentinelMonitor {
 	}
 
 	/** Records that the given server was unusable, if it is still the master. */
-	void connectionFailed(MasterConfiguration server) {
+	public void connectionFailed(MasterConfiguration server) {
 		this.lock.lock();
 		try {
 			if (this.selector.isSelected(server)) {
@@ -238,7 +238,7 @@ final class SentinelMonitor {
 	}
 
 	/** Stops polling, and waits until the connections to the sentinels are closed. */
-	void stop(Duration timeout) throws InterruptedException {
+	public void stop(Duration timeout) throws InterruptedException {
 		this.lock.lock();
 		try {
 			this.stopped = true;

@@ -1,4 +1,4 @@
-package io.dlock.internal.store.redis;
+package io.dlock.internal.store.redis.sentinel;
 
 import java.time.Duration;
 
@@ -68,7 +68,7 @@ class MasterSelectorTests {
 		advanceClock(SECOND);
 		this.selector.connectionFailed(this.now);
 		assertThat(report("a", "rebuilt", 0)).isFalse();
-		advanceClock(MasterSelector.DEMOTION_TIME);
+		advanceClock(MasterConfiguration.DEMOTION_TIME);
 		this.selector.connectionFailed(this.now);
 		assertThat(report("a", "rebuilt", 0)).isTrue();
 	}
@@ -86,7 +86,7 @@ class MasterSelectorTests {
 	void failoverIsFollowedAfterOnlySentinelThatDisclosedEpochsHasDied() {
 		connectTo("old", UNKNOWN);
 		report("a", "old", 7);
-		advanceClock(MasterSelector.DEMOTION_TIME);
+		advanceClock(MasterConfiguration.DEMOTION_TIME);
 		report("b", "old", UNKNOWN);
 		report("c", "old", UNKNOWN);
 		report("b", "new", UNKNOWN);
@@ -109,7 +109,7 @@ class MasterSelectorTests {
 		report("a", "new", 0);
 		report("b", "new", 0);
 		assertThat(report("c", "new", 0)).isFalse();
-		advanceClock(MasterSelector.DEMOTION_TIME);
+		advanceClock(MasterConfiguration.DEMOTION_TIME);
 		assertThat(report("a", "new", 0)).isTrue();
 	}
 
@@ -128,7 +128,7 @@ class MasterSelectorTests {
 		report("a", "old", UNKNOWN);
 		report("b", "new", UNKNOWN);
 		assertThat(this.selector.isSettled(SECOND, this.now)).isFalse();
-		advanceClock(MasterSelector.DEMOTION_TIME);
+		advanceClock(MasterConfiguration.DEMOTION_TIME);
 		assertThat(this.selector.isSettled(SECOND, this.now)).isTrue();
 	}
 
