@@ -19,6 +19,7 @@ import io.dlock.internal.aop.LockedInvocation;
 import io.dlock.internal.aop.MethodLockContract.BlockingWork;
 import io.dlock.internal.aop.ResultType;
 import io.dlock.internal.aop.ResultType.Methods;
+import io.dlock.internal.core.LeaseControl;
 import io.dlock.internal.job.history.ExecutionRecord;
 import io.dlock.internal.job.history.ExecutionRecord.State;
 import org.awaitility.Awaitility;
@@ -43,6 +44,7 @@ import static org.mockito.BDDMockito.given;
 import static org.mockito.BDDMockito.willThrow;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.verify;
+import static org.mockito.Mockito.withSettings;
 
 /**
  * Tests for {@link JobMethodInvocation}, including what it inherits from
@@ -207,7 +209,7 @@ class JobMethodInvocationTests {
 	@ParameterizedTest
 	@CsvSource({ "REVOKED, CANCELLED", "EXPIRED, FAILED", "MAX_HOLD_EXCEEDED, FAILED", "SHUTDOWN, INTERRUPTED" })
 	void recordedStateReflectsLossReasonOfLease(LossReason reason, State expected) {
-		Lease lease = mock();
+		Lease lease = mock(withSettings().extraInterfaces(LeaseControl.class));
 		willThrow(new LockLostException("work", 1, reason, Instant.now())).given(lease).assertHeld();
 		ExecutionClaim execution = schedule(lease);
 		assertThatExceptionOfType(LockLostException.class).isThrownBy(this.jobs::assertingLock);
