@@ -7,6 +7,7 @@ import java.util.Objects;
 
 import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockProperties.Store;
+import io.dlock.autoconfigure.MemoryStoreConfiguration.TestRegistry;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.core.TransactionBinding;
@@ -19,11 +20,6 @@ import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.lifecycle.RegistryDependencyPostProcessor;
 import io.dlock.internal.lifecycle.RegistryLifecycle;
 import io.dlock.internal.store.LockStore;
-import io.dlock.internal.testsupport.ContextLocksResetter;
-import io.dlock.internal.testsupport.InMemoryLocks;
-import io.dlock.internal.worker.WorkerSupervisor;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
@@ -35,7 +31,6 @@ import org.springframework.boot.autoconfigure.AutoConfigureOrder;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.autoconfigure.condition.SearchStrategy;
 import org.springframework.boot.autoconfigure.context.LifecycleProperties;
 import org.springframework.boot.context.event.ApplicationReadyEvent;
@@ -95,11 +90,11 @@ public final class DlockAutoConfiguration {
 
 	@Bean(LockEngine.BEAN_NAME)
 	@ConditionalOnMissingBean(LockEngine.class)
-	LockEngine dlockEngine(ObjectProvider<InMemoryLocks> memory, ObjectProvider<LockStore> stores,
+	LockEngine dlockEngine(ObjectProvider<TestRegistry> testRegistry, ObjectProvider<LockStore> stores,
 			RegistrySettings settings, DlockProperties properties, ContextEventDispatcher events,
 			ObjectProvider<RegistryLifecycle> lifecycle, ConfigurableApplicationContext context) {
-		InMemoryLocks inMemory = memory.getIfAvailable();
-		DefaultLockRegistry registry = (inMemory != null) ? inMemory.registry()
+		TestRegistry test = testRegistry.getIfAvailable();
+		DefaultLockRegistry registry = (test != null) ? test.registry()
 				: new DefaultLockRegistry(store(stores, properties), settings, List.of(events::dispatch));
 		// The lifecycle depends on the registry, so it may not exist when the first lock
 		// is requested.
@@ -202,6 +197,9 @@ public final class DlockAutoConfiguration {
 		@Override
 		public String[] selectImports(AnnotationMetadata importing) {
 			Store store = Binder.get(this.environment).bind("dlock.store", Store.class).orElse(null);
+			if (store == Store.MEMORY) {
+				return new String[] { MemoryStoreConfiguration.class.getName() };
+			}
 			boolean hasJdbc = this.resources.getResource("META-INF/dlock/jdbc") != null;
 			if (store == null && hasJdbc && this.resources.getResource("META-INF/dlock/redis") != null) {
 				throw DlockProperties.invalid("store", "", "Both the Redis and the JDBC starter are on the classpath."
@@ -211,53 +209,7 @@ public final class DlockAutoConfiguration {
 				return new String[] { JdbcStoreConfiguration.class.getName(),
 						DatabaseInitializationConfiguration.class.getName() };
 			}
-			// This also covers the memory store, whose bean makes the Redis store back
-			// off.
 			return new String[] { RedisStoreConfiguration.class.getName() };
-		}
-
-	}
-
-	/**
-	 * Spring registers nested classes first, so the conditions of the other stores see
-	 * these {@link InMemoryLocks}.
-	 */
-	@Configuration(proxyBeanMethods = false)
-	@ConditionalOnProperty(name = "dlock.store", havingValue = "memory")
-	@Import(TestLocksSelector.class)
-	static class Memory {
-
-		private static final Logger logger = LoggerFactory.getLogger(DlockAutoConfiguration.class);
-
-		@Bean
-		@ConditionalOnMissingBean
-		InMemoryLocks dlockInMemoryLocks(RegistrySettings settings, DlockProperties properties,
-				ContextEventDispatcher events) {
-			properties.checkStore(Store.MEMORY);
-			logger.warn("dlock.store is memory: other processes do not see the locks. Do not use it in production");
-			return new InMemoryLocks(settings, List.of(events::dispatch));
-		}
-
-		@Bean
-		ContextLocksResetter dlockLocksResetter(InMemoryLocks locks, ObjectProvider<RegistryLifecycle> lifecycle,
-				WorkerSupervisor workers, DlockProperties properties) {
-			return new ContextLocksResetter(locks, lifecycle, workers, properties.leaderElection().keys());
-		}
-
-	}
-
-	/**
-	 * Adds the {@code TestLocks} bean if the test module is on the classpath. A separate
-	 * auto-configuration would be missing from test slices that import only this one.
-	 */
-	record TestLocksSelector(ClassLoader classLoader) implements ImportSelector {
-
-		private static final String CONFIGURATION = "io.dlock.test.TestLocksConfiguration";
-
-		@Override
-		public String[] selectImports(AnnotationMetadata importing) {
-			boolean present = ClassUtils.isPresent(CONFIGURATION, this.classLoader);
-			return present ? new String[] { CONFIGURATION } : new String[0];
 		}
 
 	}

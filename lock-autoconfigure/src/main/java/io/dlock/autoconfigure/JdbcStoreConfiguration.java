@@ -8,7 +8,6 @@ import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.jdbc.JdbcLockStore;
 import io.dlock.internal.store.jdbc.JdbcStoreSettings;
 import io.dlock.internal.store.jdbc.UnpooledDataSource;
-import io.dlock.internal.testsupport.InMemoryLocks;
 
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
@@ -24,7 +23,7 @@ import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
  */
 @Configuration(proxyBeanMethods = false)
 @ConditionalOnClass({ DataSourceUnwrapper.class, HikariDataSource.class })
-@ConditionalOnMissingBean({ LockStore.class, InMemoryLocks.class })
+@ConditionalOnMissingBean(LockStore.class)
 class JdbcStoreConfiguration {
 
 	@Bean

@@ -7,7 +7,6 @@ import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.redis.RedisLockStore;
 import io.dlock.internal.store.redis.RedisStoreSettings;
 import io.dlock.internal.store.redis.client.ConnectionFactories;
-import io.dlock.internal.testsupport.InMemoryLocks;
 import io.lettuce.core.RedisClient;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,7 +27,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  */
 @Configuration(proxyBeanMethods = false)
 @ConditionalOnClass({ RedisClient.class, LettuceConnectionFactory.class })
-@ConditionalOnMissingBean({ LockStore.class, InMemoryLocks.class })
+@ConditionalOnMissingBean(LockStore.class)
 @Import(RedisConnectionConfiguration.class)
 class RedisStoreConfiguration {
 

@@ -6,8 +6,8 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 
 /**
- * Defines the {@link TestLocks} bean. {@code DlockAutoConfiguration} imports this class
- * by name if {@code dlock.store} is {@code memory}.
+ * Defines the {@link TestLocks} bean. The auto-configuration imports this class by name
+ * if {@code dlock.store} is {@code memory}.
  */
 @Configuration(value = "dlockTestLocksConfiguration", proxyBeanMethods = false)
 class TestLocksConfiguration {

@@ -1,11 +1,10 @@
 package io.dlock.test;
 
+import io.dlock.internal.core.TransactionBinding;
 import io.dlock.internal.testsupport.ContextLocksResetter;
-import io.dlock.internal.transaction.SpringTransactionBinding;
 
 import org.springframework.test.context.TestContext;
 import org.springframework.test.context.support.AbstractTestExecutionListener;
-import org.springframework.util.ClassUtils;
 
 /**
  * Resets the {@link TestLocks} bean after each test method. With any store, it also
@@ -13,10 +12,6 @@ import org.springframework.util.ClassUtils;
  * transaction spans the whole test, so other threads could never acquire them.
  */
 class TestLocksTestExecutionListener extends AbstractTestExecutionListener {
-
-	private static final boolean TRANSACTIONS_PRESENT = ClassUtils.isPresent(
-			"org.springframework.transaction.ConfigurableTransactionManager",
-			TestLocksTestExecutionListener.class.getClassLoader());
 
 	/**
 	 * Places the reset after the end of the test transaction (4000) and before
@@ -29,10 +24,10 @@ class TestLocksTestExecutionListener extends AbstractTestExecutionListener {
 
 	@Override
 	public void beforeTestMethod(TestContext test) {
-		if (TRANSACTIONS_PRESENT && test.hasApplicationContext()) {
+		if (test.hasApplicationContext()) {
 			String transactionName = test.getTestClass().getName() + "." + test.getTestMethod().getName();
 			test.getApplicationContext()
-				.getBeanProvider(SpringTransactionBinding.class)
+				.getBeanProvider(TransactionBinding.class)
 				.ifAvailable((binding) -> binding.exclude(transactionName));
 		}
 	}

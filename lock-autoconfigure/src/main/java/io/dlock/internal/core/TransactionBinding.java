@@ -8,8 +8,8 @@ import io.dlock.Lease;
 
 /**
  * Connects the registry to the application's transactions, so that a lock acquired in a
- * transaction is held until the transaction completes. All methods refer to the
- * transactions of the current thread.
+ * transaction is held until the transaction completes. Methods that query or bind leases
+ * refer to the transactions of the current thread.
  */
 public interface TransactionBinding {
 
@@ -39,5 +39,12 @@ public interface TransactionBinding {
 	 * @throws io.dlock.LockLostException if a later holder has already committed
 	 */
 	void bind(TransactionalLease lease, Lease handle);
+
+	/**
+	 * Prevents transactions with the given name from holding locks until they complete.
+	 * Intended for test-managed transactions, which span a whole test and never commit.
+	 * @param transactionName the name of the transactions
+	 */
+	void exclude(String transactionName);
 
 }

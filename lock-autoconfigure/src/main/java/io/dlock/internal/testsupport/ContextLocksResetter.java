@@ -5,10 +5,9 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
-import io.dlock.internal.lifecycle.RegistryLifecycle;
-import io.dlock.internal.worker.WorkerSupervisor;
-
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.context.Lifecycle;
+import org.springframework.context.SmartLifecycle;
 
 /**
  * Resets the in-memory locks of a context between tests. Workers and the registry are
@@ -22,14 +21,14 @@ public final class ContextLocksResetter {
 
 	private final InMemoryLocks locks;
 
-	private final ObjectProvider<RegistryLifecycle> lifecycle;
+	private final ObjectProvider<? extends Lifecycle> lifecycle;
 
-	private final WorkerSupervisor workers;
+	private final SmartLifecycle workers;
 
 	private final List<String> electionKeys;
 
-	public ContextLocksResetter(InMemoryLocks locks, ObjectProvider<RegistryLifecycle> lifecycle,
-			WorkerSupervisor workers, List<String> electionKeys) {
+	public ContextLocksResetter(InMemoryLocks locks, ObjectProvider<? extends Lifecycle> lifecycle,
+			SmartLifecycle workers, List<String> electionKeys) {
 		this.locks = locks;
 		this.lifecycle = lifecycle;
 		this.workers = workers;
@@ -38,9 +37,9 @@ public final class ContextLocksResetter {
 
 	public void reset() {
 		stopWorkers();
-		this.lifecycle.ifAvailable(RegistryLifecycle::stop);
+		this.lifecycle.ifAvailable(Lifecycle::stop);
 		this.locks.reset();
-		this.lifecycle.ifAvailable(RegistryLifecycle::start);
+		this.lifecycle.ifAvailable(Lifecycle::start);
 		this.electionKeys.forEach(this.locks.registry()::joinElection);
 		this.workers.start();
 	}

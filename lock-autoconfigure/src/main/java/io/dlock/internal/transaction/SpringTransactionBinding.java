@@ -80,11 +80,7 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 		this.leaseUseListener = leaseUseListener;
 	}
 
-	/**
-	 * Prevents transactions with the given name from holding locks until they complete.
-	 * Intended for test-managed transactions, which span a whole test and never commit.
-	 * @param transactionName the name of the transactions
-	 */
+	@Override
 	public void exclude(String transactionName) {
 		this.excludedTransactionNames.add(transactionName);
 	}
