@@ -73,8 +73,7 @@ class Boot3RedisImportFilter implements AutoConfigurationImportFilter, Environme
 	}
 
 	private static boolean decide(Environment environment, ConfigurableListableBeanFactory beanFactory) {
-		ClassLoader classLoader = beanFactory.getBeanClassLoader();
-		if (classLoader == null || classLoader.getResource("META-INF/dlock/redis") == null) {
+		if (!ClassUtils.isPresent(RedisStoreConfiguration.STORE_CLASS, beanFactory.getBeanClassLoader())) {
 			return true; // The Redis client does not come from dlock's starter.
 		}
 		String reason = reasonToKeep(environment, beanFactory);

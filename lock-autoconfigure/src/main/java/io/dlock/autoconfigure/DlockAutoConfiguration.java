@@ -115,9 +115,12 @@ public final class DlockAutoConfiguration {
 
 	private static LockStore store(ObjectProvider<LockStore> stores, DlockProperties properties) {
 		return stores.getIfAvailable(() -> {
+			String starter = (properties.store() == null)
+					? "dlock-spring-boot-starter for Redis or dlock-spring-boot-starter-jdbc for a database"
+					: (properties.store() == Store.JDBC) ? "dlock-spring-boot-starter-jdbc"
+							: "dlock-spring-boot-starter";
 			throw DlockProperties.invalid("store", properties.store(),
-					"The libraries for the store are missing. Add dlock-spring-boot-starter for Redis or "
-							+ "dlock-spring-boot-starter-jdbc for a database, or set dlock.store to memory.");
+					"The libraries for the store are missing. Add " + starter + ", or set dlock.store to memory.");
 		});
 	}
 
@@ -188,11 +191,11 @@ public final class DlockAutoConfiguration {
 	}
 
 	/**
-	 * Selects the store from {@code dlock.store} or, by default, from the starter's
-	 * marker resource. The presence of a Redis client is not a reliable signal, because
-	 * many applications use Redis only as a cache.
+	 * Selects the store from {@code dlock.store} or, by default, from the store module
+	 * that is on the classpath. The presence of a Redis client is not a reliable signal,
+	 * because many applications use Redis only as a cache.
 	 */
-	record StoreSelector(Environment environment, ClassLoader resources) implements ImportSelector {
+	record StoreSelector(Environment environment, ClassLoader classLoader) implements ImportSelector {
 
 		@Override
 		public String[] selectImports(AnnotationMetadata importing) {
@@ -200,8 +203,9 @@ public final class DlockAutoConfiguration {
 			if (store == Store.MEMORY) {
 				return new String[] { MemoryStoreConfiguration.class.getName() };
 			}
-			boolean hasJdbc = this.resources.getResource("META-INF/dlock/jdbc") != null;
-			if (store == null && hasJdbc && this.resources.getResource("META-INF/dlock/redis") != null) {
+			boolean hasJdbc = ClassUtils.isPresent(JdbcStoreConfiguration.STORE_CLASS, this.classLoader);
+			if (store == null && hasJdbc
+					&& ClassUtils.isPresent(RedisStoreConfiguration.STORE_CLASS, this.classLoader)) {
 				throw DlockProperties.invalid("store", "", "Both the Redis and the JDBC starter are on the classpath."
 						+ " Set this property to redis or jdbc, or remove one of the starters.");
 			}

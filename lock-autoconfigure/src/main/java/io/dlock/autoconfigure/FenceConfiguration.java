@@ -11,7 +11,6 @@ import io.dlock.internal.fence.FenceTableVerifier;
 import io.dlock.internal.fence.JdbcFence;
 import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.sql.SchemaInitializationMode;
-import io.dlock.internal.store.jdbc.UnpooledDataSource;
 
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
@@ -49,7 +48,7 @@ class FenceConfiguration {
 		}
 		LockDatabase database = lockDatabase.getIfAvailable();
 		if (database != null) {
-			addIfAbsent(fences, storeFence(database, dataSources.getIfUnique(database::dataSource)));
+			addIfAbsent(fences, database.fence(dataSources.getIfUnique(database::dataSource)));
 		}
 		return new TransactionFences(List.copyOf(fences));
 	}
@@ -74,16 +73,6 @@ class FenceConfiguration {
 		}
 		throw DlockProperties.invalid("fence.data-sources", name,
 				"There is no DataSource bean named '" + name + "'. List the bean names of the data sources to fence.");
-	}
-
-	/**
-	 * Creates the fence for the database of the JDBC store. If the primary data source is
-	 * a proxy or router in front of that database, transactions are bound to the primary
-	 * data source, so the fence has to be as well.
-	 */
-	private static TransactionFence storeFence(LockDatabase database, DataSource primary) {
-		boolean sameTarget = UnpooledDataSource.targetOf(primary) == UnpooledDataSource.targetOf(database.dataSource());
-		return new TransactionFence(database.store()::fence, sameTarget ? primary : database.dataSource());
 	}
 
 	private static void addIfAbsent(List<TransactionFence> fences, TransactionFence fence) {

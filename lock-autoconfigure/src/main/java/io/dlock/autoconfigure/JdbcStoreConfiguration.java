@@ -3,6 +3,7 @@ package io.dlock.autoconfigure;
 import javax.sql.DataSource;
 
 import com.zaxxer.hikari.HikariDataSource;
+import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.sql.SchemaInitializationMode;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.jdbc.JdbcLockStore;
@@ -22,9 +23,11 @@ import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
  * Configures the lock store that uses the application's database.
  */
 @Configuration(proxyBeanMethods = false)
-@ConditionalOnClass({ DataSourceUnwrapper.class, HikariDataSource.class })
+@ConditionalOnClass({ JdbcLockStore.class, DataSourceUnwrapper.class, HikariDataSource.class })
 @ConditionalOnMissingBean(LockStore.class)
 class JdbcStoreConfiguration {
+
+	static final String STORE_CLASS = "io.dlock.internal.store.jdbc.JdbcLockStore";
 
 	@Bean
 	LockDatabase dlockLockDatabase(DlockProperties properties, BeanFactory beans,
@@ -67,6 +70,16 @@ class JdbcStoreConfiguration {
 	 * @param store the store itself, even if the application decorates its bean
 	 */
 	record LockDatabase(DataSource dataSource, JdbcLockStore store) {
+
+		/**
+		 * Creates the fence for this database. If the primary data source is a proxy or
+		 * router in front of it, transactions are bound to the primary data source, so
+		 * the fence has to be as well.
+		 */
+		TransactionFence fence(DataSource primary) {
+			boolean sameTarget = UnpooledDataSource.targetOf(primary) == UnpooledDataSource.targetOf(this.dataSource);
+			return new TransactionFence(this.store::fence, sameTarget ? primary : this.dataSource);
+		}
 
 	}
 

@@ -26,10 +26,12 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * Configures the Redis lock store.
  */
 @Configuration(proxyBeanMethods = false)
-@ConditionalOnClass({ RedisClient.class, LettuceConnectionFactory.class })
+@ConditionalOnClass({ RedisLockStore.class, RedisClient.class, LettuceConnectionFactory.class })
 @ConditionalOnMissingBean(LockStore.class)
 @Import(RedisConnectionConfiguration.class)
 class RedisStoreConfiguration {
+
+	static final String STORE_CLASS = "io.dlock.internal.store.redis.RedisLockStore";
 
 	private static final Logger logger = LoggerFactory.getLogger(RedisStoreConfiguration.class);
 

@@ -1,12 +1,10 @@
 package io.dlock.autoconfigure;
 
-import java.net.URL;
 import java.sql.Connection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.stream.Stream;
 
 import javax.sql.DataSource;
 
@@ -107,10 +105,31 @@ class DlockAutoConfigurationTests {
 	}
 
 	@Test
+	void memoryStoreWithoutTestModuleIsPlain(CapturedOutput output) {
+		this.local.withClassLoader(new FilteredClassLoader("io.dlock.test", "io.dlock.internal.testsupport"))
+			.run((context) -> {
+				assertThat(context).doesNotHaveBean(InMemoryLocks.class);
+				assertThat(context.getBean(LockStore.class)).isExactlyInstanceOf(InMemoryLockStore.class);
+				assertThat(context.getBean(LockRegistry.class).obtain("adm").tryLock()).isTrue();
+			});
+		assertThat(output).containsOnlyOnce("dlock.store is memory: other processes do not see the locks");
+	}
+
+	@Test
 	void startupWithoutStarterRequiresMemoryStore() {
-		this.contexts.withClassLoader(new FilteredClassLoader("io.lettuce", "org.springframework.data.redis"))
+		withoutModules(RedisLockStore.class, JdbcLockStore.class)
 			.run((context) -> DlockPropertiesTests.assertFailure(context, "'dlock.store'", "dlock-spring-boot-starter ",
 					"dlock-spring-boot-starter-jdbc", "store to memory"));
+	}
+
+	@Test
+	void startupWhenModuleOfSelectedStoreIsMissingNamesStarter() {
+		withoutModules(RedisLockStore.class).withPropertyValues("dlock.store=redis")
+			.run((context) -> DlockPropertiesTests.assertFailure(context, "'dlock.store'",
+					"Add dlock-spring-boot-starter,"));
+		withoutModules(JdbcLockStore.class).withPropertyValues("dlock.store=jdbc")
+			.run((context) -> DlockPropertiesTests.assertFailure(context, "'dlock.store'",
+					"Add dlock-spring-boot-starter-jdbc,"));
 	}
 
 	@Test
@@ -120,23 +139,24 @@ class DlockAutoConfigurationTests {
 				.doesNotHaveBean(RedisConnectionConfiguration.CONNECTION_FACTORY));
 		}
 		for (String store : List.of("redis", "REDIS ", "", "${NO_SUCH_STORE:}")) {
-			withStore(store).run((context) -> assertThat(context).hasSingleBean(RedisLockStore.class));
+			withStore(store).withClassLoader(new FilteredClassLoader(JdbcLockStore.class))
+				.run((context) -> assertThat(context).hasSingleBean(RedisLockStore.class));
 		}
 		withStore("disk").run((context) -> DlockPropertiesTests.assertFailure(context, "dlock.store", "disk"));
 	}
 
 	/**
-	 * Both stores' libraries are on the classpath, so only the starter marker decides.
+	 * Both stores' libraries are on the classpath, so only dlock's modules decide.
 	 */
 	@Test
 	void starterSelectsStore() {
-		withStarters("jdbc").run((context) -> assertThat(context).hasSingleBean(JdbcLockStore.class)
+		withoutModules(RedisLockStore.class).run((context) -> assertThat(context).hasSingleBean(JdbcLockStore.class)
 			.hasSingleBean(TransactionConfiguration.TransactionFences.class)
 			.hasSingleBean(DataSource.class));
-		withStarters("redis").run((context) -> assertThat(context).hasSingleBean(RedisLockStore.class));
-		withStarters("redis", "jdbc").run((context) -> DlockPropertiesTests.assertFailure(context, "dlock.store",
+		withoutModules(JdbcLockStore.class).run((context) -> assertThat(context).hasSingleBean(RedisLockStore.class));
+		withoutModules().run((context) -> DlockPropertiesTests.assertFailure(context, "dlock.store",
 				"Both the Redis and the JDBC starter", "redis or jdbc"));
-		withStarters("redis", "jdbc").withPropertyValues("dlock.store=redis")
+		withoutModules().withPropertyValues("dlock.store=redis")
 			.run((context) -> assertThat(context).hasSingleBean(RedisLockStore.class));
 	}
 
@@ -195,17 +215,9 @@ class DlockAutoConfigurationTests {
 		return DataSourceBuilder.create().url("jdbc:h2:mem:" + UUID.randomUUID()).build();
 	}
 
-	private ApplicationContextRunner withStarters(String... names) {
+	private ApplicationContextRunner withoutModules(Class<?>... stores) {
 		return this.contexts.withBean(DataSource.class, DlockAutoConfigurationTests::database)
-			.withClassLoader(new ClassLoader(getClass().getClassLoader()) {
-
-				@Override
-				public URL getResource(String name) {
-					boolean isThere = Stream.of(names).anyMatch((starter) -> name.equals("META-INF/dlock/" + starter));
-					return isThere ? DlockAutoConfigurationTests.class.getResource("") : super.getResource(name);
-				}
-
-			});
+			.withClassLoader(new FilteredClassLoader(stores));
 	}
 
 	private ApplicationContextRunner withStore(String store) {
@@ -282,7 +294,8 @@ class DlockAutoConfigurationTests {
 
 	@Test
 	void customStoreBeanIsUsed() {
-		this.contexts.withBean(InMemoryLockStore.class, () -> new InMemoryLockStore(System::nanoTime))
+		withoutModules(JdbcLockStore.class)
+			.withBean(InMemoryLockStore.class, () -> new InMemoryLockStore(System::nanoTime))
 			.run((context) -> {
 				assertThat(context).hasSingleBean(LockStore.class)
 					.doesNotHaveBean(RedisConnectionConfiguration.CONNECTION_FACTORY);

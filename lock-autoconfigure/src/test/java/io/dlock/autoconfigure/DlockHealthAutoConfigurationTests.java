@@ -23,7 +23,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 class DlockHealthAutoConfigurationTests {
 
 	private final ApplicationContextRunner contextRunner = new ApplicationContextRunner()
-		.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class, DlockHealthAutoConfiguration.class));
+		.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class, DlockHealthAutoConfiguration.class))
+		.withPropertyValues("dlock.store=redis");
 
 	@Test
 	void healthWhenStoreIsUnavailableIsDown() {

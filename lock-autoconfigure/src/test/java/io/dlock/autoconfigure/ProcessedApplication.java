@@ -73,6 +73,7 @@ final class ProcessedApplication {
 		List<String> command = new ArrayList<>(List
 			.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-Dspring.aot.enabled=true"));
 		command.addAll(TestApplicationProcess.QUICK_START);
+		command.add("-Ddlock.store="); // Overrides DefaultStoreInitializer.
 		command.addAll(List.of("-cp", classPath(), this.application.getName()));
 		command.addAll(List.of(args));
 		Path output = this.folder.resolve("output");

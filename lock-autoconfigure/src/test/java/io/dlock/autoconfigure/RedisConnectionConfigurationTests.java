@@ -71,7 +71,8 @@ class RedisConnectionConfigurationTests {
 	private static final String NOWHERE = "dlock.port=1";
 
 	private final ApplicationContextRunner contexts = new ApplicationContextRunner()
-		.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class, SslAutoConfiguration.class));
+		.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class, SslAutoConfiguration.class))
+		.withPropertyValues("dlock.store=redis");
 
 	private final ApplicationContextRunner withApplicationRedis = this.contexts
 		.withConfiguration(AutoConfigurations.of(DataRedisAutoConfiguration.class));
@@ -445,7 +446,8 @@ class RedisConnectionConfigurationTests {
 	@Test
 	void unknownSslBundleFailsStartup() {
 		ApplicationContextRunner withoutBundles = new ApplicationContextRunner()
-			.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class));
+			.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class))
+			.withPropertyValues("dlock.store=redis");
 		for (ApplicationContextRunner runner : List.of(this.contexts, withoutBundles)) {
 			runner.withPropertyValues(NOWHERE, "dlock.ssl.bundle=locks")
 				.run((context) -> DlockPropertiesTests.assertFailure(context,

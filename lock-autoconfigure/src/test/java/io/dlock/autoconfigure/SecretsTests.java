@@ -116,7 +116,7 @@ class SecretsTests {
 		RedisServer redis = redis("--requirepass", "another");
 		new ApplicationContextRunner()
 			.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class, DataRedisAutoConfiguration.class))
-			.withPropertyValues("spring.data.redis.url=redis://:" + SECRET + "@" + redis.address())
+			.withPropertyValues("dlock.store=redis", "spring.data.redis.url=redis://:" + SECRET + "@" + redis.address())
 			.run((context) -> {
 				Throwable failure = catchThrowable(
 						() -> context.getBean(LockRegistry.class).obtain("adm").tryAcquire());
@@ -131,6 +131,7 @@ class SecretsTests {
 			"dlock.sentinel.nodes=redis-sentinel://" + SECRET + "@a:26379,b:26379" })
 	void passwordInInvalidAddressIsNotExposed(String setting) {
 		new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class))
+			.withPropertyValues("dlock.store=redis")
 			.withPropertyValues(setting)
 			.run((context) -> {
 				DlockPropertiesTests.assertFailure(context, setting.substring(0, setting.indexOf('=')), "******@a");
@@ -159,6 +160,7 @@ class SecretsTests {
 	void passwordInInvalidUrlIsNotExposed(String url, String reason) {
 		String[] settings = ("dlock.url=" + url.replace("SECRET", SECRET)).split(" ");
 		new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class))
+			.withPropertyValues("dlock.store=redis")
 			.withPropertyValues(settings)
 			.run((context) -> {
 				assertThat(DlockPropertiesTests.analyze(context.getStartupFailure(), settings).getDescription())

@@ -1,6 +1,5 @@
 package io.dlock.autoconfigure;
 
-import java.net.URL;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -267,14 +266,6 @@ class StarterConventionsTests {
 		TestPropertyValues.of(properties).applyTo(environment);
 		DefaultListableBeanFactory beanFactory = new DefaultListableBeanFactory();
 		beanFactory.registerBeanDefinition("bean", new RootBeanDefinition(beanType));
-		beanFactory.setBeanClassLoader(new ClassLoader(getClass().getClassLoader()) {
-
-			@Override
-			public URL getResource(String name) {
-				return name.equals("META-INF/dlock/redis") ? Job.class.getResource("") : super.getResource(name);
-			}
-
-		});
 		Boot3RedisImportFilter filter = new Boot3RedisImportFilter();
 		filter.setEnvironment(environment);
 		filter.setBeanFactory(beanFactory);
