@@ -19,7 +19,7 @@ import io.dlock.internal.core.CallContext.JobAttempt;
  * them with {@code TestLocks.runJob} from {@code dlock-spring-boot-test}.
  * <p>
  * In Reactor operators and Kotlin coroutines, use this class inside
- * {@link io.dlock.reactive.ReactiveLocks#fromCallable}.
+ * {@code ReactiveLocks.fromCallable}.
  * <p>
  * This class is thread-safe, and its methods perform no I/O.
  *

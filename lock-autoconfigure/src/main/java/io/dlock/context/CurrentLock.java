@@ -29,7 +29,7 @@ import io.dlock.internal.core.CallContext;
  * are not visible to this class, and neither are the permits of a semaphore.
  * <p>
  * In Reactor operators and Kotlin coroutines, use this class inside
- * {@link io.dlock.reactive.ReactiveLocks#fromCallable}.
+ * {@code ReactiveLocks.fromCallable}.
  * <p>
  * This class is thread-safe, and its methods perform no I/O.
  *
