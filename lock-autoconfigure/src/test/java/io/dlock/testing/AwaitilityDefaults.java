@@ -17,7 +17,7 @@ public final class AwaitilityDefaults implements LauncherSessionListener {
 		set();
 	}
 
-	static void set() {
+	public static void set() {
 		Awaitility.setDefaultTimeout(Duration.ofSeconds(60));
 		Awaitility.setDefaultPollDelay(Duration.ZERO);
 		Awaitility.setDefaultPollInterval(Duration.ofMillis(10));

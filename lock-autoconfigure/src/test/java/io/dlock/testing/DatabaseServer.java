@@ -6,25 +6,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
-import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
-import java.sql.Timestamp;
-import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Calendar;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.TimeZone;
 import java.util.stream.Stream;
 
-import io.dlock.internal.store.LockStore.LockStatus;
-import io.dlock.internal.store.SerializedLock;
-import io.dlock.internal.store.StoredLock;
 import org.awaitility.Awaitility;
 import org.h2.tools.Server;
 import org.jspecify.annotations.Nullable;
@@ -323,25 +314,6 @@ public final class DatabaseServer implements AutoCloseable {
 				"dlock.store=" + (hasLocks ? "jdbc" : "redis"));
 	}
 
-	/** Returns the status of a lock according to the lock table. */
-	public LockStatus lock(String key) {
-		try (Connection connection = connect();
-				PreparedStatement statement = connection.prepareStatement("SELECT * FROM dlock_locks WHERE name = ?")) {
-			statement.setString(1, key);
-			ResultSet row = statement.executeQuery();
-			row.next();
-			Timestamp expiresAt = row.getTimestamp("expires_at", Calendar.getInstance(TimeZone.getTimeZone("UTC")));
-			SerializedLock state = new SerializedLock(row.getString("holder"), row.getLong("token"),
-					(expiresAt != null) ? expiresAt.toInstant() : null, row.getBoolean("revoked"),
-					Objects.toString(row.getString("wait_queue"), ""), Objects.toString(row.getString("job_state"), ""),
-					null);
-			return new StoredLock(key, state).describe(Instant.now());
-		}
-		catch (SQLException ex) {
-			throw new IllegalStateException(ex);
-		}
-	}
-
 	/** Executes each statement in a separate transaction. */
 	public void execute(String... statements) {
 		try (Connection connection = connect(); Statement statement = connection.createStatement()) {
@@ -367,7 +339,8 @@ public final class DatabaseServer implements AutoCloseable {
 		}
 	}
 
-	private Connection connect() throws SQLException {
+	/** Opens a connection, which the caller must close. */
+	public Connection connect() throws SQLException {
 		return DriverManager.getConnection(url(), USER, "");
 	}
 

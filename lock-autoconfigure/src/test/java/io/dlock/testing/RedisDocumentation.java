@@ -10,7 +10,7 @@ import java.util.List;
  */
 public final class RedisDocumentation {
 
-	private static final Path FILE = Path.of("..", "docs", "operations", "redis.md");
+	private static final Path FILE = ProjectFiles.resolve("docs/operations/redis.md");
 
 	private RedisDocumentation() {
 	}

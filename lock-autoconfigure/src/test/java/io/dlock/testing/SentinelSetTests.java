@@ -2,7 +2,6 @@ package io.dlock.testing;
 
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 
@@ -33,7 +32,7 @@ class SentinelSetTests {
 
 	@Test
 	void documentationRecommendsSameSettings() throws IOException {
-		List<String> lines = Files.readAllLines(Path.of("..", "docs", "operations", "redis.md"));
+		List<String> lines = Files.readAllLines(ProjectFiles.resolve("docs/operations/redis.md"));
 		assertThat(lines).contains(SentinelSet.SERVER_OPTIONS.substring(2).split(" --"))
 			.containsAll(sentinelSettings());
 	}
@@ -45,7 +44,7 @@ class SentinelSetTests {
 	/** Returns the commands of the default services that run the given program. */
 	private static List<String> composeCommands(String program) throws IOException {
 		Map<String, Map<String, Map<String, Object>>> file = new Yaml()
-			.load(Files.readString(Path.of("..", "docker-compose.yml")));
+			.load(Files.readString(ProjectFiles.resolve("docker-compose.yml")));
 		return file.get("services")
 			.values()
 			.stream()

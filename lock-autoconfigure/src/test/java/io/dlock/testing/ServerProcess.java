@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * A child process that runs in a temporary directory. The process is killed and the
  * directory deleted when it is closed, or at the latest when the JVM exits.
  */
-final class ServerProcess implements ManagedServer {
+public final class ServerProcess implements ManagedServer {
 
 	private static final Set<ServerProcess> OPEN = ConcurrentHashMap.newKeySet();
 
@@ -29,7 +29,7 @@ final class ServerProcess implements ManagedServer {
 
 	private volatile @Nullable Process process;
 
-	ServerProcess() {
+	public ServerProcess() {
 		try {
 			this.folder = Files.createTempDirectory("dlock-test");
 		}
@@ -61,7 +61,7 @@ final class ServerProcess implements ManagedServer {
 	}
 
 	/** Starts a process whose standard output can be read by the caller. */
-	Process startWithPipe(List<String> command) {
+	public Process startWithPipe(List<String> command) {
 		return start(new ProcessBuilder(command).redirectError(appendToOutput()));
 	}
 

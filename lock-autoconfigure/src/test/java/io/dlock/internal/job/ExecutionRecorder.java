@@ -1,13 +1,24 @@
 package io.dlock.internal.job;
 
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Timestamp;
+import java.time.Instant;
+import java.util.Calendar;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.TimeZone;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
 
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.store.LockStore.LockStatus;
+import io.dlock.internal.store.SerializedLock;
+import io.dlock.internal.store.StoredLock;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
 import org.jspecify.annotations.Nullable;
@@ -51,7 +62,7 @@ final class ExecutionRecorder {
 		Map<String, String> metadata = new HashMap<>();
 		String token;
 		if (this.database != null) {
-			LockStatus lock = this.database.lock(key);
+			LockStatus lock = readRow(key);
 			token = Long.toString(lock.holder().fencingToken());
 			metadata.putAll(lock.metadata());
 		}
@@ -64,6 +75,25 @@ final class ExecutionRecorder {
 		}
 		metadata.values().removeIf((value) -> value.compareTo(token) < 0);
 		return metadata;
+	}
+
+	/** Returns the status of a lock according to the lock table. */
+	private LockStatus readRow(String key) {
+		try (Connection connection = this.database.connect();
+				PreparedStatement statement = connection.prepareStatement("SELECT * FROM dlock_locks WHERE name = ?")) {
+			statement.setString(1, key);
+			ResultSet row = statement.executeQuery();
+			row.next();
+			Timestamp expiresAt = row.getTimestamp("expires_at", Calendar.getInstance(TimeZone.getTimeZone("UTC")));
+			SerializedLock state = new SerializedLock(row.getString("holder"), row.getLong("token"),
+					(expiresAt != null) ? expiresAt.toInstant() : null, row.getBoolean("revoked"),
+					Objects.toString(row.getString("wait_queue"), ""), Objects.toString(row.getString("job_state"), ""),
+					null);
+			return new StoredLock(key, state).describe(Instant.now());
+		}
+		catch (SQLException ex) {
+			throw new IllegalStateException(ex);
+		}
 	}
 
 	List<Execution> all() {
