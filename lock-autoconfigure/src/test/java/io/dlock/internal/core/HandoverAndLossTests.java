@@ -13,7 +13,7 @@ import io.dlock.LossReason;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.internal.store.LockStore;
-import io.dlock.internal.testsupport.InMemoryLocks;
+import io.dlock.testing.Operator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -195,7 +195,7 @@ class HandoverAndLossTests {
 		List<String> received = new CopyOnWriteArrayList<>();
 		CompletableFuture<Void> blocked = new CompletableFuture<>();
 		CompletableFuture<Void> mayContinue = new CompletableFuture<>();
-		try (InMemoryLocks locks = new InMemoryLocks((event) -> {
+		try (RunningRegistry locks = new RunningRegistry((event) -> {
 			if (event instanceof LockAcquiredEvent) {
 				blocked.complete(null);
 				mayContinue.join();
@@ -205,7 +205,7 @@ class HandoverAndLossTests {
 		})) {
 			CompletableFuture<Void> holder = CompletableFuture.runAsync(locks.registry().obtain("a")::lock);
 			blocked.join();
-			locks.expire("a");
+			assertThat(Operator.revoke(locks.registry(), "a")).isPresent();
 			await().until(() -> !received.isEmpty());
 			assertThat(received).containsExactly("LockLostEvent");
 			mayContinue.complete(null);

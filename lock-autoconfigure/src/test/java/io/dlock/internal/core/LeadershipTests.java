@@ -9,7 +9,6 @@ import io.dlock.Leadership;
 import io.dlock.Lease;
 import io.dlock.LossReason;
 import io.dlock.event.LockAcquiredEvent;
-import io.dlock.internal.testsupport.InMemoryLocks;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -170,7 +169,7 @@ class LeadershipTests {
 	void closeDuringAcquiredEventPublishesReleasedEventAfterwards() throws Exception {
 		List<String> events = new CopyOnWriteArrayList<>();
 		CompletableFuture<Leadership> leadership = new CompletableFuture<>();
-		try (InMemoryLocks locks = new InMemoryLocks((event) -> {
+		try (RunningRegistry locks = new RunningRegistry((event) -> {
 			if (event instanceof LockAcquiredEvent) {
 				CompletableFuture.runAsync(leadership.join()::close).join();
 			}

@@ -15,7 +15,6 @@ import io.dlock.LockRegistry;
 import io.dlock.LossReason;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.internal.store.memory.InMemoryLockStore;
-import io.dlock.internal.testsupport.InMemoryLocks;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -72,7 +71,7 @@ class LeaseHandleTests {
 	@Test
 	void acquiredListenerCanReenterLock() {
 		AtomicReference<LockRegistry> locks = new AtomicReference<>();
-		try (InMemoryLocks cluster = new InMemoryLocks((event) -> {
+		try (RunningRegistry cluster = new RunningRegistry((event) -> {
 			if (event instanceof LockAcquiredEvent) {
 				locks.get().obtain("orders").call(() -> "counted");
 			}
