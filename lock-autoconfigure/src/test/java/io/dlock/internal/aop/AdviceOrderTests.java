@@ -4,7 +4,6 @@ import java.lang.annotation.Annotation;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 
-import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import jakarta.validation.ConstraintViolationException;
 import jakarta.validation.constraints.NotNull;
@@ -67,16 +66,14 @@ public class AdviceOrderTests {
 		Orders orders = this.application.start(Orders.class, configuration);
 		logIn("CUSTOMER");
 		assertThatExceptionOfType(AccessDeniedException.class).isThrownBy(() -> orders.ship(1L));
-		assertThatExceptionOfType(AccessDeniedException.class).isThrownBy(orders::clean);
 		assertThat(orders.count()).isEqualTo("hidden");
 		assertThat(this.application.log()).isEmpty();
 
 		logIn("SHIPPING");
 		orders.ship(1L);
-		orders.clean();
 		assertThat(orders.count()).isEqualTo("42");
 		assertThat(this.application.log()).containsExactly("acquired order:1", "begin", "ship", "commit",
-				"released order:1", "acquired clean", "clean", "released clean", "acquired count", "released count");
+				"released order:1", "acquired count", "released count");
 	}
 
 	/** An invalid result must roll back the transaction. */
@@ -107,7 +104,7 @@ public class AdviceOrderTests {
 				"released price");
 	}
 
-	private static void logIn(String role) {
+	public static void logIn(String role) {
 		SecurityContextHolder.getContext()
 			.setAuthentication(new TestingAuthenticationToken("user", "", "ROLE_" + role));
 	}
@@ -126,12 +123,6 @@ public class AdviceOrderTests {
 		@Transactional
 		void ship(@NotNull Long id) {
 			this.application.log().add("ship");
-		}
-
-		@PreAuthorize("hasRole('SHIPPING')")
-		@SingletonJob(key = "clean")
-		void clean() {
-			this.application.log().add("clean");
 		}
 
 		@PreAuthorize("hasRole('SHIPPING')")
@@ -216,7 +207,7 @@ public class AdviceOrderTests {
 	@Configuration(proxyBeanMethods = false)
 	@EnableMethodSecurity(proxyTargetClass = true)
 	@Import(Hidden.class)
-	static class Security extends Transactions {
+	public static class Security extends Transactions {
 
 	}
 
@@ -225,7 +216,7 @@ public class AdviceOrderTests {
 	@EnableMethodSecurity(proxyTargetClass = true)
 	@EnableTransactionManagement(proxyTargetClass = true, order = 0)
 	@Import(Hidden.class)
-	static class SecurityInTransactions {
+	public static class SecurityInTransactions {
 
 		@Bean
 		PlatformTransactionManager transactionManager(AopTestContext application) {

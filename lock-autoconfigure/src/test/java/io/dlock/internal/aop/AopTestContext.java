@@ -10,37 +10,24 @@ import java.util.function.Supplier;
 import io.dlock.event.LockEvent;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.InternalRegistry;
-import io.dlock.internal.job.definition.JobAnnotationParser;
-import io.dlock.internal.job.definition.JobCatalog;
-import io.dlock.internal.job.execution.ClaimResult;
-import io.dlock.internal.job.execution.ExecutionClaimer;
-import io.dlock.internal.job.execution.JobInterceptor;
 import io.dlock.internal.reactive.ReactorAdvice;
 import io.dlock.internal.testsupport.InMemoryLocks;
-import io.dlock.internal.worker.WorkerAnnotationParser;
-import io.micrometer.observation.Observation;
-import io.micrometer.observation.ObservationHandler;
 import io.micrometer.observation.ObservationRegistry;
 
-import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.core.env.MapPropertySource;
 
-import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.BDDMockito.given;
-import static org.mockito.Mockito.mock;
-import static org.mockito.Mockito.withSettings;
 
 /**
  * A minimal application context whose annotated methods use {@link InMemoryLocks}.
+ * Subclasses add further annotations.
  */
-public final class AopTestContext {
+public class AopTestContext {
 
 	public static final Duration TIMEOUT = Duration.ofSeconds(20);
 
-	private final ObservationRegistry observations = ObservationRegistry.create();
-
-	private final List<String> outcomes = new CopyOnWriteArrayList<>();
+	protected final ObservationRegistry observations = ObservationRegistry.create();
 
 	public final InMemoryLocks locks = new InMemoryLocks(this::record);
 
@@ -49,9 +36,6 @@ public final class AopTestContext {
 
 	/** How long {@link #stop()} lets methods finish before it interrupts them. */
 	public volatile Duration gracePeriod = Duration.ZERO;
-
-	/** The claim that is returned for calls of a job. */
-	public volatile ClaimResult claim = ClaimResult.DIRECT;
 
 	private final Duration stopTimeout;
 
@@ -68,23 +52,23 @@ public final class AopTestContext {
 	/** Creates a context that waits at most this long for interrupted methods to end. */
 	public AopTestContext(Duration stopTimeout) {
 		this.stopTimeout = stopTimeout;
-		this.observations.observationConfig().observationHandler(new OutcomeRecorder(this.outcomes));
 		this.beans.registerBean(AopTestContext.class, () -> this);
-		ExecutionClaimer claimer = mock(withSettings().stubOnly());
-		given(claimer.claim(any(), any(), any())).willAnswer((call) -> this.claim);
-		LockAttributeSource source = attributeSource(this.beans);
-		JobInterceptor jobs = new JobInterceptor(source, this::registry, claimer, () -> this.observationLookup.get());
-		this.beans.registerBean(LockAnnotationBeanPostProcessor.class,
-				() -> new LockAnnotationBeanPostProcessor(this.beans, source, this::registry,
-						() -> this.observationLookup.get(), ReactorAdvice::new, jobs));
+		this.beans.registerBean(LockAttributeSource.class, this::createAttributeSource);
+		this.beans.registerBean(LockAnnotationBeanPostProcessor.class, () -> {
+			LockAttributeSource source = this.beans.getBean(LockAttributeSource.class);
+			return new LockAnnotationBeanPostProcessor(this.beans, source, this::registry,
+					() -> this.observationLookup.get(), ReactorAdvice::new, createInterceptors(source));
+		});
 		this.beans.registerBean(PreLockCheckPostProcessor.class,
 				() -> new PreLockCheckPostProcessor((call) -> false, ReactorAdvice::new));
-		this.beans.registerBean(JobCatalog.class, () -> new JobCatalog(source));
 	}
 
-	/** Returns a source that knows all lock annotations. */
-	public static LockAttributeSource attributeSource(ApplicationContext context) {
-		return new LockAttributeSource(context, new WorkerAnnotationParser(), new JobAnnotationParser());
+	protected LockAttributeSource createAttributeSource() {
+		return new LockAttributeSource(this.beans);
+	}
+
+	protected LockInterceptor[] createInterceptors(LockAttributeSource source) {
+		return new LockInterceptor[0];
 	}
 
 	/** Starts the context with the given beans and returns the first. */
@@ -101,7 +85,7 @@ public final class AopTestContext {
 		this.beans.getEnvironment().getPropertySources().addFirst(new MapPropertySource(name, Map.of(name, value)));
 	}
 
-	private InternalRegistry registry() {
+	protected final InternalRegistry registry() {
 		this.registryUsed = true;
 		return this.locks.registry();
 	}
@@ -121,11 +105,6 @@ public final class AopTestContext {
 		return this.log;
 	}
 
-	/** Returns the {@code outcome} tag of each job observation. */
-	public List<String> outcomes() {
-		return this.outcomes;
-	}
-
 	public boolean isHeld(String key) {
 		return this.locks.registry().holder(key).isPresent();
 	}
@@ -140,20 +119,6 @@ public final class AopTestContext {
 	public void close() {
 		this.beans.close();
 		this.locks.close();
-	}
-
-	private record OutcomeRecorder(List<String> outcomes) implements ObservationHandler<Observation.Context> {
-
-		@Override
-		public void onStop(Observation.Context context) {
-			this.outcomes.add(context.getLowCardinalityKeyValue("outcome").getValue());
-		}
-
-		@Override
-		public boolean supportsContext(Observation.Context context) {
-			return context.getName().equals("dlock.job.run");
-		}
-
 	}
 
 }

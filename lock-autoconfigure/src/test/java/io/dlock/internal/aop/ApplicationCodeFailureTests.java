@@ -6,6 +6,7 @@ import java.util.function.Supplier;
 
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
+import io.dlock.internal.job.JobTestContext;
 import io.micrometer.observation.GlobalObservationConvention;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationHandler;
@@ -28,7 +29,7 @@ class ApplicationCodeFailureTests {
 
 	private static final String FAILURE = "application code";
 
-	private final AopTestContext context = new AopTestContext();
+	private final JobTestContext context = new JobTestContext();
 
 	private final Work work = this.context.start(Work.class);
 

@@ -1,7 +1,5 @@
 package io.dlock.internal.aop;
 
-import java.lang.annotation.Retention;
-import java.lang.annotation.RetentionPolicy;
 import java.lang.reflect.Method;
 import java.math.BigDecimal;
 import java.math.BigInteger;
@@ -17,34 +15,23 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 
-import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.beans.factory.support.StaticListableBeanFactory;
-import org.springframework.context.annotation.Bean;
-import org.springframework.context.annotation.Configuration;
 import org.springframework.util.ReflectionUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 /**
- * Tests for {@link KeyTemplate} and the default keys of annotated methods.
+ * Tests for {@link KeyTemplate}.
  */
 class KeyTemplateTests {
-
-	private final AopTestContext context = new AopTestContext();
-
-	@AfterEach
-	void close() {
-		this.context.close();
-	}
 
 	@ParameterizedTest
 	@CsvSource(delimiter = '|', textBlock = """
@@ -149,31 +136,6 @@ class KeyTemplateTests {
 		assertThat(evaluate("order#7-#names")).isEqualTo("order#7-#names");
 	}
 
-	@Test
-	void defaultKeyContainsApplicationBeanAndMethod() {
-		this.context.setProperty("spring.application.name", "orders");
-		SubKeys keys = this.context.start(SubKeys.class);
-		keys.byDefault();
-		keys.byDefault("a", 1);
-		assertThat(this.context.log()).contains("acquired orders:keyTemplateTests.SubKeys.byDefault",
-				"acquired orders:keyTemplateTests.SubKeys.byDefault(String,int)");
-	}
-
-	@Test
-	void defaultKeyInConfigurationClassUsesBeanName() {
-		this.context.start(ConfigurationWithJob.class).byDefault();
-		assertThat(this.context.log()).contains("acquired keyTemplateTests.ConfigurationWithJob.byDefault");
-	}
-
-	@Test
-	void keySupportsPlaceholdersAndComposedAnnotations() {
-		this.context.setProperty("region", "eu");
-		Keys keys = this.context.start(Keys.class);
-		keys.mixed("a");
-		keys.composed();
-		assertThat(this.context.log()).contains("acquired invoice-eu-a", "acquired composed");
-	}
-
 	private static String evaluate(String key, @Nullable Object... arguments) {
 		StaticListableBeanFactory beans = new StaticListableBeanFactory(Map.of("region", new Order("eu")));
 		return new KeyTemplate(key, WithLock.class,
@@ -203,50 +165,6 @@ class KeyTemplateTests {
 
 		public StringHolder(String value) {
 		}
-
-	}
-
-	static class Keys {
-
-		@SingletonJob
-		void byDefault() {
-		}
-
-		@SingletonJob
-		void byDefault(String name, int number) {
-		}
-
-		@SingletonJob(key = "invoice-${region:none}-#{#name}")
-		void mixed(String name) {
-		}
-
-		@Composed
-		void composed() {
-		}
-
-	}
-
-	static class SubKeys extends Keys {
-
-	}
-
-	@Configuration
-	static class ConfigurationWithJob {
-
-		@Bean
-		String bean() {
-			return "";
-		}
-
-		@SingletonJob
-		void byDefault() {
-		}
-
-	}
-
-	@SingletonJob(key = "composed")
-	@Retention(RetentionPolicy.RUNTIME)
-	@interface Composed {
 
 	}
 

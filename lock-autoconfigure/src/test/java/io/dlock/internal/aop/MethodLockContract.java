@@ -42,11 +42,12 @@ public abstract class MethodLockContract {
 
 	protected static final Duration TIMEOUT = AopTestContext.TIMEOUT;
 
-	protected final AopTestContext context = new AopTestContext();
+	protected final AopTestContext context;
 
 	protected final Methods methods;
 
-	protected MethodLockContract(Class<? extends Methods> methods, Class<?>... others) {
+	protected MethodLockContract(AopTestContext context, Class<? extends Methods> methods, Class<?>... others) {
+		this.context = context;
 		this.methods = this.context.start(methods, others);
 	}
 

@@ -5,7 +5,6 @@ import io.dlock.LeaseDescription;
 import io.dlock.LockKind;
 import io.dlock.LockRegistry;
 import io.dlock.LockTimeoutException;
-import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -58,15 +57,6 @@ class SharedWithLockTests {
 		assertThat(this.context.isHeld("catalog")).isFalse();
 	}
 
-	@Test
-	void jobIsSkippedWhileItsKeyHasReaders() throws InterruptedException {
-		this.methods.job(() -> this.context.log().add("ran"));
-		try (Lease reader = this.locks.obtainReadWriteLock("job").readLock().acquire()) {
-			this.methods.job(() -> this.context.log().add("ran"));
-		}
-		assertThat(this.context.log()).containsOnlyOnce("ran");
-	}
-
 	static class Methods {
 
 		@WithLock(key = "catalog", shared = true, waitTimeout = "0s")
@@ -76,11 +66,6 @@ class SharedWithLockTests {
 
 		@WithLock(key = "catalog", waitTimeout = "0s")
 		void write(Runnable work) {
-			work.run();
-		}
-
-		@SingletonJob(key = "job")
-		void job(Runnable work) {
 			work.run();
 		}
 

@@ -40,7 +40,7 @@ class WithLockTests extends MethodLockContract {
 	private final Orders orders = this.context.beans.getBean(Orders.class);
 
 	WithLockTests() {
-		super(OneKey.class, SeveralKeys.class, Orders.class);
+		super(new AopTestContext(), OneKey.class, SeveralKeys.class, Orders.class);
 	}
 
 	/** Spring's graceful shutdown does not wait for callers on virtual threads. */

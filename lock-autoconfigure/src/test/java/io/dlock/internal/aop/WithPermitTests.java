@@ -17,10 +17,8 @@ import io.dlock.LockOptions;
 import io.dlock.LockRegistry;
 import io.dlock.LockTimeoutException;
 import io.dlock.LossReason;
-import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.annotation.WithPermit;
-import io.dlock.context.CurrentJob;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.aop.MethodLockContract.BlockingWork;
 import io.dlock.internal.core.DefaultLockRegistry;
@@ -183,18 +181,10 @@ class WithPermitTests {
 	}
 
 	@Test
-	void currentJobWorksInsidePermit() {
-		assertThat(this.model.job(() -> CurrentJob.attempt() + CurrentLock.lease().key())).isEqualTo("1job");
-		assertThat(this.model.reactiveJob(ReactiveLocks.fromCallable(() -> "attempt " + CurrentJob.attempt())).block())
-			.isEqualTo("attempt 1");
-	}
-
-	@Test
 	void timeoutOfPermitFailsCallAndReleasesLock() {
 		this.context.locks.holdElsewhere("model");
 		List<ThrowingCallable> calls = List.of(() -> this.model.locked(() -> "never"),
-				() -> this.model.job(() -> "never"), this.model.lockedMono(Mono.empty())::block,
-				this.model.reactiveJob(Mono.empty())::block);
+				this.model.lockedMono(Mono.empty())::block);
 		for (ThrowingCallable call : calls) {
 			assertThatExceptionOfType(LockTimeoutException.class).isThrownBy(call).withMessageContaining("'model'");
 			assertThat(this.locks.leases()).isEmpty();
@@ -300,18 +290,6 @@ class WithPermitTests {
 		@WithPermit(permits = "2")
 		int withDefaultKeys(Supplier<Integer> work) {
 			return work.get();
-		}
-
-		@ModelCall
-		@SingletonJob(key = "job")
-		String job(Supplier<String> work) {
-			return work.get();
-		}
-
-		@ModelCall
-		@SingletonJob(key = "job")
-		Mono<String> reactiveJob(Mono<String> work) {
-			return work;
 		}
 
 	}

@@ -14,9 +14,9 @@ import io.dlock.StaleLockException;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.actuate.DlockEndpoint;
-import io.dlock.internal.aop.AopTestContext;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.InternalRegistry;
+import io.dlock.internal.job.JobTestContext;
 import io.dlock.internal.job.history.ExecutionRecord;
 import io.dlock.internal.job.history.ExecutionRecord.State;
 import io.dlock.internal.testsupport.InMemoryLocks;
@@ -347,7 +347,7 @@ class SingletonWorkerTests {
 			context.registerBean(WorkerBeanCollector.class);
 			context.registerBean(WorkerSupervisor.class,
 					() -> new WorkerSupervisor(context, context.getBean(WorkerBeanCollector.class),
-							AopTestContext.attributeSource(context), () -> registry));
+							JobTestContext.attributeSource(context), () -> registry));
 			context.refresh();
 			context.getBean(WorkerSupervisor.class).onApplicationReady();
 			this.work.awaitCall(1);

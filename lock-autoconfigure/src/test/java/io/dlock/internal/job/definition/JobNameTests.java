@@ -6,7 +6,7 @@ import java.util.Properties;
 
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
-import io.dlock.internal.aop.AopTestContext;
+import io.dlock.internal.job.JobTestContext;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -29,7 +29,7 @@ class JobNameTests {
 
 	private static final String MISSING = "spring.application.name is not set";
 
-	private final AopTestContext context = new AopTestContext();
+	private final JobTestContext context = new JobTestContext();
 
 	@AfterEach
 	void close() {

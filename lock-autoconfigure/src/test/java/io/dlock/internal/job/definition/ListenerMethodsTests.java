@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
 
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
-import io.dlock.internal.aop.AopTestContext;
+import io.dlock.internal.job.JobTestContext;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -31,7 +31,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 @ExtendWith(OutputCaptureExtension.class)
 class ListenerMethodsTests {
 
-	private final AopTestContext context = new AopTestContext();
+	private final JobTestContext context = new JobTestContext();
 
 	@BeforeEach
 	void proxyClasses() {

@@ -20,6 +20,7 @@ import io.dlock.internal.aop.MethodLockContract.BlockingWork;
 import io.dlock.internal.aop.ResultType;
 import io.dlock.internal.aop.ResultType.Methods;
 import io.dlock.internal.core.LeaseControl;
+import io.dlock.internal.job.JobTestContext;
 import io.dlock.internal.job.history.ExecutionRecord;
 import io.dlock.internal.job.history.ExecutionRecord.State;
 import org.awaitility.Awaitility;
@@ -55,7 +56,7 @@ class JobMethodInvocationTests {
 
 	private static final Duration TIMEOUT = AopTestContext.TIMEOUT;
 
-	private final AopTestContext context = new AopTestContext(Duration.ofMillis(100));
+	private final JobTestContext context = new JobTestContext(Duration.ofMillis(100));
 
 	private final Jobs jobs = this.context.start(Jobs.class, SingletonJobTests.OneKey.class);
 

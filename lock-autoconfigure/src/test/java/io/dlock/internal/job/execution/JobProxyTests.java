@@ -10,6 +10,7 @@ import io.dlock.annotation.WithLock;
 import io.dlock.internal.aop.AdviceOrderTests.Transactions;
 import io.dlock.internal.aop.AopTestContext;
 import io.dlock.internal.aop.BeanIntrospector;
+import io.dlock.internal.job.JobTestContext;
 import io.dlock.internal.job.definition.JobCatalog;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -39,7 +40,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 class JobProxyTests {
 
-	private final AopTestContext application = new AopTestContext();
+	private final JobTestContext application = new JobTestContext();
 
 	private final AnnotationConfigApplicationContext context = this.application.beans;
 

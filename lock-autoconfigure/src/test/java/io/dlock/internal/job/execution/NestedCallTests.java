@@ -10,7 +10,7 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.context.CurrentJob;
 import io.dlock.context.CurrentLock;
-import io.dlock.internal.aop.AopTestContext;
+import io.dlock.internal.job.JobTestContext;
 import io.dlock.internal.job.history.ExecutionRecord;
 import io.dlock.internal.job.history.ExecutionRecord.State;
 import org.junit.jupiter.api.AfterEach;
@@ -31,7 +31,7 @@ class NestedCallTests {
 
 	private static final Instant TIME = Instant.parse("2026-03-01T02:00:00Z");
 
-	private final AopTestContext context = new AopTestContext();
+	private final JobTestContext context = new JobTestContext();
 
 	private final Methods methods = this.context.start(Methods.class);
 

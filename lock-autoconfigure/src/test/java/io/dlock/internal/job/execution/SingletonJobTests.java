@@ -16,6 +16,7 @@ import io.dlock.context.CurrentLock;
 import io.dlock.internal.aop.MethodLockContract;
 import io.dlock.internal.aop.ResultType;
 import io.dlock.internal.aop.ResultType.Methods;
+import io.dlock.internal.job.JobTestContext;
 import org.assertj.core.api.Assertions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,7 +34,7 @@ class SingletonJobTests extends MethodLockContract {
 	private final Jobs jobs = this.context.beans.getBean(Jobs.class);
 
 	SingletonJobTests() {
-		super(OneKey.class, WaitingJobs.class, Jobs.class);
+		super(new JobTestContext(), OneKey.class, WaitingJobs.class, Jobs.class);
 	}
 
 	@ParameterizedTest
