@@ -18,6 +18,7 @@ import io.dlock.testing.Operator;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -27,7 +28,7 @@ import org.springframework.context.event.EventListener;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 
-import static io.dlock.testing.TestApplications.await;
+import static io.dlock.testing.Timing.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
@@ -54,7 +55,7 @@ class ApplicationFaultTests {
 			Lease lease = await(node.request("orders"));
 			CompletableFuture<Lease> waiting = this.other.request("orders");
 			this.applications.awaitEvent("other", EventType.LISTENING, "orders");
-			TestApplications.sleep(TTL.plusMillis(200));
+			Timing.sleep(TTL.plusMillis(200));
 			assertThat(lease.isValid()).isTrue();
 			lease.close();
 			Lease next = await(waiting);
@@ -88,7 +89,7 @@ class ApplicationFaultTests {
 			CompletableFuture<Lease> held = node.request("blocked");
 			listener.blocked.await();
 			Lease lease = node.lock("orders").acquire();
-			TestApplications.sleep(TTL.plusMillis(200));
+			Timing.sleep(TTL.plusMillis(200));
 			assertThat(node.locks().leases()).extracting(LeaseDescription::key)
 				.containsExactlyInAnyOrder("blocked", "orders");
 			lease.close();

@@ -15,7 +15,7 @@ import io.dlock.testing.TestApplications;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-import static io.dlock.testing.TestApplications.millisSince;
+import static io.dlock.testing.Timing.millisSince;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 

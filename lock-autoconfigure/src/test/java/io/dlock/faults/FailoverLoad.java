@@ -26,7 +26,7 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.context.CurrentJob;
 import io.dlock.internal.core.PermitLeases;
 import io.dlock.testing.TestApplication;
-import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 
 import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -194,7 +194,7 @@ final class FailoverLoad implements AutoCloseable {
 			while (this.recent.size() > RECENT_LOCKS) {
 				release(this.recent.remove());
 			}
-			TestApplications.sleep(Duration.ofMillis(KEY_INTERVAL_MILLIS));
+			Timing.sleep(Duration.ofMillis(KEY_INTERVAL_MILLIS));
 		}
 
 		private void tryLongKey() throws InterruptedException {
@@ -212,12 +212,12 @@ final class FailoverLoad implements AutoCloseable {
 						.ifPresent((lease) -> this.longLocks.add(new LongLock(acquired(lease), System.nanoTime())));
 				}
 			}
-			TestApplications.sleep(Duration.ofMillis(KEY_INTERVAL_MILLIS));
+			Timing.sleep(Duration.ofMillis(KEY_INTERVAL_MILLIS));
 		}
 
 		private void contend() throws InterruptedException {
 			Lease lease = acquired(this.locks.obtain("contended").acquire());
-			TestApplications.sleep(Duration.ofMillis(KEY_INTERVAL_MILLIS));
+			Timing.sleep(Duration.ofMillis(KEY_INTERVAL_MILLIS));
 			release(lease);
 		}
 
@@ -242,7 +242,7 @@ final class FailoverLoad implements AutoCloseable {
 					FailoverLoad.this.violations.add("too many holders: " + lock.key());
 				}
 			}
-			TestApplications.sleep(Duration.ofMillis(ThreadLocalRandom.current().nextInt(200)));
+			Timing.sleep(Duration.ofMillis(ThreadLocalRandom.current().nextInt(200)));
 			weights.remove(lease);
 			release(lease);
 		}

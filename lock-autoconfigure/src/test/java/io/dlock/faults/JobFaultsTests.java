@@ -17,6 +17,7 @@ import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplicationProcess;
 import io.dlock.testing.TestApplications;
 import io.dlock.testing.TestScheduling;
+import io.dlock.testing.Timing;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -140,12 +141,12 @@ class JobFaultsTests {
 	private void injectFaults() {
 		long end = System.nanoTime() + DURATION.dividedBy(3).toNanos();
 		while (System.nanoTime() < end) {
-			TestApplications.sleep(Duration.ofMillis(this.random.nextInt(2000)));
+			Timing.sleep(Duration.ofMillis(this.random.nextInt(2000)));
 			TestApplicationProcess victim = this.processes.get(this.random.nextInt(3));
 			int fault = this.random.nextInt(4);
 			if (fault > 1) {
 				victim.pause();
-				TestApplications.sleep(Duration.ofMillis(500 + this.random.nextInt(2500)));
+				Timing.sleep(Duration.ofMillis(500 + this.random.nextInt(2500)));
 				victim.resume();
 				continue;
 			}
@@ -198,7 +199,7 @@ class JobFaultsTests {
 
 		/** Occasionally takes longer than the period. */
 		private static void work() {
-			TestApplications.sleep(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1500)));
+			Timing.sleep(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1500)));
 		}
 
 	}

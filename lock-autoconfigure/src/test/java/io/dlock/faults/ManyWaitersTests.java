@@ -17,12 +17,13 @@ import io.dlock.testing.RedisServer;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplicationProcess;
 import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import io.dlock.testing.VirtualThreads;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-import static io.dlock.testing.TestApplications.await;
+import static io.dlock.testing.Timing.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -62,7 +63,7 @@ class ManyWaitersTests {
 		assertThat(handovers).as("every process gets its turn").isGreaterThan(3);
 		// A process sends one request for all its threads and polls every third of the
 		// TTL.
-		long regular = 3 * (1 + TestApplications.millisSince(from) / 10_000);
+		long regular = 3 * (1 + Timing.millisSince(from) / 10_000);
 		assertThat(toWait).isLessThan(30);
 		assertThat(toServe).isLessThan(3 * handovers + regular + 20);
 	}

@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-import static io.dlock.testing.TestApplications.await;
-import static io.dlock.testing.TestApplications.millisSince;
+import static io.dlock.testing.Timing.await;
+import static io.dlock.testing.Timing.millisSince;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;

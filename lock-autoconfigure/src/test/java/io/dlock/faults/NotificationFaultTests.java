@@ -12,6 +12,7 @@ import io.dlock.testing.TcpProxy;
 import io.dlock.testing.TcpProxy.SubscriptionFault;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -76,7 +77,7 @@ class NotificationFaultTests {
 		assertThat(CompletableFuture.anyOf(first, second)).succeedsWithin(Duration.ofMinutes(1))
 			.isSameAs(first.getNow(null));
 		first.join().close();
-		TestApplications.await(second).close();
+		Timing.await(second).close();
 
 		proxy.repairNewSubscriptions();
 		server.cli("ACL", "SETUSER", "waiter", "+publish");

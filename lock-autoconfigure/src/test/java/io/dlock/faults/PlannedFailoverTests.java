@@ -11,6 +11,7 @@ import java.util.function.Consumer;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SentinelSet;
 import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -93,9 +94,9 @@ class PlannedFailoverTests {
 			for (int i = 0; i < FAILOVERS; i++) {
 				load.takeLongestPauseMillis();
 				CompletableFuture<Void> replaced = CompletableFuture.runAsync(() -> failover.accept(set));
-				TestApplications.sleep(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1200)));
+				Timing.sleep(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1200)));
 				try (FailoverLoad.Instance newcomer = load.start()) {
-					TestApplications.await(replaced);
+					Timing.await(replaced);
 					await().until(newcomer::isWorking);
 					load.awaitLongLocks();
 					set.awaitFailoverPossible();

@@ -14,6 +14,7 @@ import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -22,8 +23,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 
-import static io.dlock.testing.TestApplications.await;
-import static io.dlock.testing.TestApplications.millisSince;
+import static io.dlock.testing.Timing.await;
+import static io.dlock.testing.Timing.millisSince;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;
@@ -105,9 +106,9 @@ class RedisFaultTests {
 		this.redis.pause();
 		for (int i = 0; i < 20; i++) {
 			CompletableFuture<?> unused = this.node.lock("k" + i, ttl).tryAcquireAsync();
-			TestApplications.sleep(Duration.ofMillis(50));
+			Timing.sleep(Duration.ofMillis(50));
 		}
-		TestApplications.sleep(ttl);
+		Timing.sleep(ttl);
 		this.redis.resume();
 		await("released long before the TTL ends").atMost(ttl.minusMillis(200))
 			.until(() -> TestApplications.leftovers(this.redis).isEmpty());
@@ -125,7 +126,7 @@ class RedisFaultTests {
 
 		this.redis.pause();
 		CompletableFuture<Optional<Lease>> pending = this.node.lock("other").tryAcquireAsync(Duration.ofSeconds(10));
-		TestApplications.sleep(Duration.ofSeconds(3));
+		Timing.sleep(Duration.ofSeconds(3));
 		this.redis.resume();
 		await(pending).orElseThrow().close();
 

@@ -25,8 +25,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.EventListener;
 
-import static io.dlock.testing.TestApplications.await;
-import static io.dlock.testing.TestApplications.millisSince;
+import static io.dlock.testing.Timing.await;
+import static io.dlock.testing.Timing.millisSince;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 

@@ -7,7 +7,7 @@ import java.util.Random;
 import io.dlock.testing.RedisCluster;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
-import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import io.lettuce.core.cluster.SlotHash;
 import org.awaitility.Awaitility;
 
@@ -54,26 +54,26 @@ final class ClusterFaults {
 				RedisServer replica = this.redis.replicaOf(master);
 				master.pause();
 				awaitPromotion(replica);
-				TestApplications.sleep(RandomFaults.TTL);
+				Timing.sleep(RandomFaults.TTL);
 				master.resume();
 			}
 			case CLUSTER_FAILOVER -> this.redis.failOver(key);
 			case CLUSTER_SLOTS_MOVED -> moveAllLocksTo(other);
 			case CLUSTER_SLOT_LEFT_OPEN -> {
 				RedisCluster.openSlot(slot, master, other);
-				TestApplications.sleep(duration);
+				Timing.sleep(duration);
 				// On a busy machine, either master may have failed over.
 				RedisCluster.closeSlot(slot, this.redis.masters().toArray(RedisServer[]::new));
 			}
 			case CLUSTER_NODE_UNREACHABLE -> {
 				this.proxy.pause();
-				TestApplications.sleep(duration);
+				Timing.sleep(duration);
 				this.proxy.resume();
 			}
 			case CLUSTER_NODE_ADDED_AND_REMOVED -> {
 				RedisServer added = this.redis.addMaster();
 				moveAllLocksTo(added);
-				TestApplications.sleep(RandomFaults.TTL);
+				Timing.sleep(RandomFaults.TTL);
 				moveAllLocksTo(other);
 				this.redis.remove(added);
 			}

@@ -30,6 +30,7 @@ import io.dlock.testing.TcpProxy;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplicationProcess;
 import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import org.awaitility.Awaitility;
 
 /**
@@ -103,18 +104,18 @@ final class RandomFaults {
 		}
 		// Take the baseline after a warm-up, because thread pools start on demand.
 		this.nodes.forEach((node) -> node.call(TestApplication::name));
-		TestApplications.sleep(TTL);
+		Timing.sleep(TTL);
 		this.nodes.forEach((node) -> node.call(LockingThread::measure));
 		Deque<Fault> first = new ArrayDeque<>(faults);
 		long end = System.nanoTime() + duration.toNanos();
 		while (!first.isEmpty() || System.nanoTime() - end < 0) {
-			TestApplications.sleep(delayBetweenFaults());
+			Timing.sleep(delayBetweenFaults());
 			Fault fault = first.isEmpty() ? faults.get(this.random.nextInt(faults.size())) : first.pop();
 			long beganAt = System.nanoTime();
 			String node = inject(fault, fault.duration(this.random));
 			this.applications.write(new HistoryEntry.Fault(fault.name(), node, beganAt, System.nanoTime()));
 		}
-		TestApplications.sleep(TTL.plus(SLACK));
+		Timing.sleep(TTL.plus(SLACK));
 		this.nodes.forEach((node) -> node.call(LockingThread::measure));
 		List<Violation> violations = stopNodes();
 		report(violations);
@@ -139,7 +140,7 @@ final class RandomFaults {
 		List<CompletableFuture<?>> ends = new ArrayList<>();
 		this.nodes.forEach((node) -> ends.add(node.start(LockingThread::stopAll)));
 		for (CompletableFuture<?> each : ends) {
-			TestApplications.await(each);
+			Timing.await(each);
 		}
 		return this.applications.finish();
 	}
@@ -184,7 +185,7 @@ final class RandomFaults {
 			case SHORT_NODE_PAUSE, LONG_NODE_PAUSE -> {
 				TestApplicationProcess node = this.nodes.get(this.random.nextInt(NODES));
 				node.pause();
-				TestApplications.sleep(duration);
+				Timing.sleep(duration);
 				node.resume();
 				return node.name();
 			}
@@ -198,7 +199,7 @@ final class RandomFaults {
 				TestApplicationProcess node = this.nodes.get(this.random.nextInt(NODES));
 				TcpProxy proxy = this.proxies.get(node);
 				proxy.pause();
-				TestApplications.sleep(duration);
+				Timing.sleep(duration);
 				if (fault == Fault.NODE_DISCONNECTED) {
 					proxy.cut();
 				}
@@ -207,16 +208,16 @@ final class RandomFaults {
 			}
 			case REDIS_CLIENTS_PAUSED -> {
 				server.cli("CLIENT", "PAUSE", Long.toString(duration.toMillis()), "ALL");
-				TestApplications.sleep(duration);
+				Timing.sleep(duration);
 			}
 			case REDIS_PROCESS_PAUSED -> {
 				server.pause();
-				TestApplications.sleep(duration);
+				Timing.sleep(duration);
 				server.resume();
 			}
 			case REDIS_RESTARTED -> {
 				server.kill();
-				TestApplications.sleep(duration);
+				Timing.sleep(duration);
 				server.restart();
 			}
 			case MASTER_KILLED -> {
@@ -228,7 +229,7 @@ final class RandomFaults {
 				long killedAt = System.nanoTime();
 				Awaitility.await("another master")
 					.until(() -> this.redis.get() != master
-							|| TestApplications.millisSince(killedAt) > ELECTION_TIMEOUT.toMillis());
+							|| Timing.millisSince(killedAt) > ELECTION_TIMEOUT.toMillis());
 				master.restart(); // Sentinel makes it a replica
 			}
 			case CONNECTIONS_CUT -> server.cli("CLIENT", "KILL", "TYPE", "normal");

@@ -16,6 +16,7 @@ import io.dlock.testing.RedisCluster;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SentinelSet;
 import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -164,7 +165,7 @@ class SoakTests {
 	private RandomFaults soak(DatabaseServer database, Runnable restart) {
 		return new RandomFaults(this.applications, () -> null, (fault, duration) -> {
 			database.crash();
-			TestApplications.sleep(duration);
+			Timing.sleep(duration);
 			restart.run();
 		}, database.properties(true), SEED);
 	}

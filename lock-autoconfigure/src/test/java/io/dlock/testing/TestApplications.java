@@ -6,9 +6,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Queue;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -271,21 +269,6 @@ public final class TestApplications implements AfterEachCallback {
 		}
 	}
 
-	/** Waits for the duration of a fault. */
-	public static void sleep(Duration time) {
-		try {
-			Thread.sleep(time.toMillis());
-		}
-		catch (InterruptedException ex) {
-			throw new AssertionError("Interrupted during a fault", ex);
-		}
-	}
-
-	/** Waits up to a minute for the result of a future. */
-	public static <T> T await(CompletableFuture<T> future) throws Exception {
-		return future.get(60, TimeUnit.SECONDS);
-	}
-
 	/** Waits for the next successful renewal of a lease. */
 	public static void awaitRenewal(Lease lease) {
 		AtomicReference<Duration> last = new AtomicReference<>(lease.remaining());
@@ -293,10 +276,6 @@ public final class TestApplications implements AfterEachCallback {
 			Duration remaining = lease.remaining();
 			return remaining.compareTo(last.getAndSet(remaining)) > 0;
 		});
-	}
-
-	public static long millisSince(long nanoTime) {
-		return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - nanoTime);
 	}
 
 	/**
@@ -322,7 +301,7 @@ public final class TestApplications implements AfterEachCallback {
 		}
 		long from = System.nanoTime();
 		while (!leftovers().isEmpty() && System.nanoTime() - from < this.ttl.plus(SLACK).toNanos()) {
-			sleep(Duration.ofMillis(20));
+			Timing.sleep(Duration.ofMillis(20));
 		}
 		leftovers().forEach((key) -> write(new HistoryEntry.Leftover(key, System.nanoTime())));
 		return Checker.check(history(), this.limits);

@@ -27,6 +27,7 @@ import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.history.HistoryEntry.EventType;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import org.awaitility.Awaitility;
@@ -146,7 +147,7 @@ class DashboardBrowserTests {
 		screenshot("force-release", 1280, 800);
 		assertThat(waiting).isNotDone();
 		confirm();
-		Lease next = TestApplications.await(waiting);
+		Lease next = Timing.await(waiting);
 		this.applications.awaitEvent("other", EventType.LOST, "invoices");
 		await(() -> text("#locks .local").contains("this instance"));
 		next.close();

@@ -19,6 +19,7 @@ import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -107,7 +108,7 @@ class JobOutageTests {
 	@Test
 	void outcomesSurviveSecondOutageBeforeRunnerHasReconnected(CapturedOutput output) {
 		beginOutage(TcpProxy::rejectConnections);
-		TestApplications.sleep(LONG_OUTAGE);
+		Timing.sleep(LONG_OUTAGE);
 		this.observerProxy.resume();
 		await().until(() -> executions("succeeds") != null);
 		silence(this.observerProxy);
@@ -118,7 +119,7 @@ class JobOutageTests {
 	@Test
 	void outcomesSurviveInstanceThatStartsRightAfterOutage(CapturedOutput output) {
 		beginOutage(TcpProxy::rejectConnections);
-		TestApplications.sleep(LONG_OUTAGE);
+		Timing.sleep(LONG_OUTAGE);
 		// The newcomer connects only after its startup, however long that takes.
 		startObserver("newcomer");
 		endOutageAfter(Duration.ZERO);
@@ -128,7 +129,7 @@ class JobOutageTests {
 	@Test
 	void outcomesSurviveShutdownRightAfterOutage(CapturedOutput output) {
 		beginOutage(JobOutageTests::silence);
-		TestApplications.sleep(LONG_OUTAGE);
+		Timing.sleep(LONG_OUTAGE);
 		this.work.hang.release();
 		endOutageAfter(Duration.ZERO);
 		this.runner.close();
@@ -142,11 +143,11 @@ class JobOutageTests {
 	@Test
 	void outcomesSurviveShutdownBeforeRunnerHasReconnected(CapturedOutput output) {
 		beginOutage(TcpProxy::rejectConnections);
-		TestApplications.sleep(LONG_OUTAGE);
+		Timing.sleep(LONG_OUTAGE);
 		this.work.hang.release();
 		this.observerProxy.resume();
 		CompletableFuture<Void> shutdown = CompletableFuture.runAsync(this.runner::close);
-		TestApplications.sleep(Duration.ofSeconds(3));
+		Timing.sleep(Duration.ofSeconds(3));
 		this.runnerProxy.resume();
 		shutdown.join();
 		assertOutcomesAreKnown(output);
@@ -175,9 +176,9 @@ class JobOutageTests {
 	}
 
 	private void endOutageAfter(Duration duration) {
-		TestApplications.sleep(duration);
+		Timing.sleep(duration);
 		this.observerProxy.resume();
-		TestApplications.sleep(RUNNER_LAG);
+		Timing.sleep(RUNNER_LAG);
 		this.runnerProxy.resume();
 	}
 

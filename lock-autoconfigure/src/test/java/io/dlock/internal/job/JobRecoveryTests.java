@@ -27,7 +27,7 @@ import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.internal.job.operations.JobPoller;
 import io.dlock.internal.job.operations.JobReport;
 import io.dlock.testing.TestApplication;
-import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -105,7 +105,7 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 		awaitExecutions("one", 1);
 		awaitExecutions("two", 1);
 		server.kill();
-		TestApplications.sleep(Duration.ofSeconds(5));
+		Timing.sleep(Duration.ofSeconds(5));
 		server.restart();
 		awaitExecutions("one", this.executions.of("one").size() + 1);
 		await().until(() -> output.toString().contains("were late"));

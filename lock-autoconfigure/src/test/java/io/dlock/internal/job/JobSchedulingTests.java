@@ -20,7 +20,7 @@ import io.dlock.internal.job.history.ExecutionRecord;
 import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.internal.job.operations.JobReport;
 import io.dlock.testing.TestApplication;
-import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -226,7 +226,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 		TestApplication node = start(Duration.ZERO, CronJob.class);
 		awaitExecutions("job", 1);
 		node.bean(DefaultLockRegistry.class).stop(Duration.ZERO, Duration.ofSeconds(1));
-		TestApplications.sleep(Duration.ofSeconds(2));
+		Timing.sleep(Duration.ofSeconds(2));
 		assertThatExceptionOfType(LockRegistryClosedException.class).isThrownBy(node.bean(CronJob.class)::job);
 		node.close();
 		assertThat(output).doesNotContain("LockRegistryClosedException");
@@ -245,7 +245,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	void jobRunsWhenConnectionIsLostJustBeforeScheduledTime(CapturedOutput output) {
 		startTwoAndAwaitExecutions();
 		for (int run = 0; run < 3; run++) {
-			TestApplications.sleep(Duration.ofMillis(Math.floorMod(990 - System.currentTimeMillis(), 1000)));
+			Timing.sleep(Duration.ofMillis(Math.floorMod(990 - System.currentTimeMillis(), 1000)));
 			killConnections();
 		}
 		awaitExecutions("job", 3);
@@ -266,7 +266,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 		ScheduledFuture<?> killing = killer.scheduleWithFixedDelay(() -> {
 			// On a busy machine, reconnecting can take longer than the delay.
 			await().until(() -> server.cli("CLIENT", "LIST", "TYPE", "pubsub").lines().count() == 2);
-			TestApplications.sleep(Duration.ofMillis(50));
+			Timing.sleep(Duration.ofMillis(50));
 			killConnections();
 		}, 0, 50, TimeUnit.MILLISECONDS);
 		this.applications.closeAfterTest(killer::shutdownNow);

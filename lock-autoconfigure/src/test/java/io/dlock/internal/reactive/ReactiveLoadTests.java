@@ -18,6 +18,7 @@ import io.dlock.annotation.WithPermit;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -109,7 +110,7 @@ class ReactiveLoadTests {
 			.count()
 			.block();
 		System.out.printf("%d subscriptions in %d ms, %d threads before, %d at the peak%n", completed,
-				TestApplications.millisSince(startNanos), before, threads.getPeakThreadCount());
+				Timing.millisSince(startNanos), before, threads.getPeakThreadCount());
 		assertThat(completed).isEqualTo(SUBSCRIPTIONS);
 	}
 

@@ -12,6 +12,7 @@ import io.dlock.testing.RedisServer;
 import io.dlock.testing.SchemaScripts;
 import io.dlock.testing.TestApplicationProcess;
 import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
@@ -98,7 +99,7 @@ final class BankCluster implements AutoCloseable {
 			}
 		}
 		for (CompletableFuture<?> result : results) {
-			TestApplications.await(result);
+			Timing.await(result);
 		}
 	}
 
@@ -147,7 +148,7 @@ final class BankCluster implements AutoCloseable {
 		/** Loses an update if it is called concurrently. */
 		void add(int id) {
 			int balance = this.jdbc.queryForObject("SELECT balance FROM account WHERE id = ?", Integer.class, id);
-			TestApplications.sleep(Duration.ofMillis(3));
+			Timing.sleep(Duration.ofMillis(3));
 			this.jdbc.update("UPDATE account SET balance = ? WHERE id = ?", balance + 1, id);
 		}
 
@@ -170,7 +171,7 @@ final class BankCluster implements AutoCloseable {
 		@Transactional
 		void callUnderLock(int account) {
 			this.locks.obtain("account:" + account).run(() -> this.accounts.add(account));
-			TestApplications.sleep(Duration.ofMillis(3));
+			Timing.sleep(Duration.ofMillis(3));
 		}
 
 	}

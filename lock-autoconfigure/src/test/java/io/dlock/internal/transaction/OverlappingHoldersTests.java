@@ -18,7 +18,7 @@ import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.SchemaScripts;
-import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.dao.ConcurrencyFailureException;
@@ -164,7 +164,7 @@ class OverlappingHoldersTests {
 
 		private void pause() {
 			if (this.random.nextInt(3) == 0) {
-				TestApplications.sleep(Duration.ofMillis(this.random.nextInt(4)));
+				Timing.sleep(Duration.ofMillis(this.random.nextInt(4)));
 			}
 		}
 

@@ -9,7 +9,7 @@ import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplicationProcess;
 import io.dlock.testing.TestApplicationProcess.Task;
-import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
@@ -54,10 +54,10 @@ class TransactionFenceTests {
 
 		paused.pause();
 		try {
-			assertThat(TestApplications
+			assertThat(Timing
 				.await(next.start(outcomeOf((node) -> node.bean(BankCluster.Invoices.class).sendUnderLock(1, false)))))
 				.isEqualTo(COMMITTED);
-			assertThat(TestApplications
+			assertThat(Timing
 				.await(next.start(outcomeOf((node) -> node.bean(BankCluster.Invoices.class).lockAndSend(2, false)))))
 				.isEqualTo(COMMITTED);
 		}
@@ -65,8 +65,8 @@ class TransactionFenceTests {
 			paused.resume();
 		}
 
-		assertThat(TestApplications.await(lockedBefore)).startsWith(StaleLockException.class.getName());
-		assertThat(TestApplications.await(lockedInside)).startsWith(StaleLockException.class.getName());
+		assertThat(Timing.await(lockedBefore)).startsWith(StaleLockException.class.getName());
+		assertThat(Timing.await(lockedInside)).startsWith(StaleLockException.class.getName());
 		assertThat(bank.invoices(1)).isEqualTo(1);
 		assertThat(bank.invoices(2)).isEqualTo(1);
 	}

@@ -10,6 +10,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
+
 import javax.sql.DataSource;
 
 import io.dlock.DistributedLock;
@@ -25,7 +26,7 @@ import io.dlock.annotation.WithLock;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.reactive.ReactiveLocks;
-import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.Id;
@@ -785,10 +786,10 @@ class TransactionTests {
 				case TRY_CALL -> lock.tryCall(() -> lock.currentLease().fencingToken()).orElseThrow();
 				case CLOSE -> closeAndGetToken(lock.acquire());
 				case CLOSE_AFTER_TRY -> closeAndGetToken(lock.tryAcquire().orElseThrow());
-				case CLOSE_AFTER_ASYNC -> closeAndGetToken(TestApplications.await(lock.acquireAsync()));
+				case CLOSE_AFTER_ASYNC -> closeAndGetToken(Timing.await(lock.acquireAsync()));
 				case RELEASE_ASYNC -> {
-					Lease lease = TestApplications.await(lock.acquireAsync());
-					TestApplications.await(lease.releaseAsync());
+					Lease lease = Timing.await(lock.acquireAsync());
+					Timing.await(lease.releaseAsync());
 					yield lease.fencingToken();
 				}
 				case CLOSE_GROUP -> {

@@ -46,7 +46,7 @@ import io.dlock.internal.store.LockStore.Metadata;
 import io.dlock.internal.store.LockStore.ReleaseRequest;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.testing.Operator;
-import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -189,7 +189,7 @@ class ExecutionClaimerTests {
 				.returns(State.CANCELLING, ExecutionRecord::state);
 		}
 		Instant cancelledAt = this.one.poll().history().executions().get(0).endedAt();
-		TestApplications.sleep(Duration.ofMillis(20));
+		Timing.sleep(Duration.ofMillis(20));
 		end(execution, State.CANCELLED);
 		for (Instance instance : List.of(this.one, this.two)) {
 			assertThat(instance.poll().history().executions()).singleElement()
@@ -418,7 +418,7 @@ class ExecutionClaimerTests {
 	void endCountsSkippedTimes() {
 		this.one.schedule = TestTasks.fixedRate(Duration.ofMillis(5));
 		ExecutionClaim execution = this.one.claim(null).orElseThrow();
-		TestApplications.sleep(Duration.ofMillis(20));
+		Timing.sleep(Duration.ofMillis(20));
 		end(execution);
 		assertThat(this.one.claimer.repository().skippedCount("job")).isPositive();
 		assertThat(this.two.claimer.repository().skippedCount("job")).isZero();

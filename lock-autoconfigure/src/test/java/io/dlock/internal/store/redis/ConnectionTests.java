@@ -26,8 +26,8 @@ import io.dlock.internal.store.StoreClient;
 import io.dlock.testing.NewThreads;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
-import io.dlock.testing.TestApplications;
 import io.dlock.testing.TestConnectionFactories;
+import io.dlock.testing.Timing;
 import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisAsyncCommandsImpl;
@@ -452,7 +452,7 @@ class ConnectionTests extends RedisTestSupport {
 		LettuceConnectionFactory slow = spy(this.factory);
 		doAnswer((call) -> {
 			initializing.complete(null);
-			TestApplications.sleep(Duration.ofMillis(1500));
+			Timing.sleep(Duration.ofMillis(1500));
 			throw new IllegalStateException("Connection refused");
 		}).when(slow).getRequiredNativeClient();
 		LockStore store = store(slow);

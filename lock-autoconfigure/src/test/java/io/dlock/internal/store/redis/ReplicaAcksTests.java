@@ -13,6 +13,7 @@ import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TestApplication;
 import io.dlock.testing.TestApplications;
+import io.dlock.testing.Timing;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
@@ -53,7 +54,7 @@ class ReplicaAcksTests {
 		CompletableFuture<Lease> second = this.elsewhere.request("a");
 		await().until(() -> this.master.cli("EXISTS", "dlock:{a}:queue").equals("1"));
 		first.close();
-		Lease next = TestApplications.await(second);
+		Lease next = Timing.await(second);
 		assertReplicated(next);
 		next.close();
 	}
@@ -129,7 +130,7 @@ class ReplicaAcksTests {
 		assertThat(waiting).noneMatch(CompletableFuture::isDone);
 		this.replica.resume();
 		for (CompletableFuture<Optional<Lease>> each : waiting) {
-			TestApplications.await(each).orElseThrow().close();
+			Timing.await(each).orElseThrow().close();
 		}
 		held.close();
 	}
