@@ -10,7 +10,7 @@ import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.context.CurrentLock;
 import io.dlock.event.LockAcquiredEvent;
-import io.dlock.testing.TestApplication;
+import io.dlock.testing.application.TestApplication;
 
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.autoconfigure.ssl.SslAutoConfiguration;

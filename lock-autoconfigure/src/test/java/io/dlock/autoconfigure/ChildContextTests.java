@@ -9,7 +9,7 @@ import io.dlock.event.LockLostEvent;
 import io.dlock.internal.job.scheduling.JobSchedulingConfigurer;
 import io.dlock.internal.lifecycle.RegistryLifecycle;
 import io.dlock.internal.store.LockStore;
-import io.dlock.testing.TestApplication;
+import io.dlock.testing.application.TestApplication;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;

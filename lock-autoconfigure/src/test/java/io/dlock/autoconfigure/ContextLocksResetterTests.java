@@ -4,10 +4,10 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 
 import io.dlock.annotation.SingletonWorker;
+import io.dlock.event.EventRecorder;
 import io.dlock.event.LockLostEvent;
 import io.dlock.internal.testsupport.ContextLocksResetter;
-import io.dlock.testing.EventRecorder;
-import io.dlock.testing.TestApplication;
+import io.dlock.testing.application.TestApplication;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.context.ConfigurableApplicationContext;

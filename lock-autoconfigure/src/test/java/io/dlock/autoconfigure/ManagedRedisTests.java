@@ -10,8 +10,8 @@ import java.util.regex.Pattern;
 
 import io.dlock.Lease;
 import io.dlock.testing.RedisServer;
-import io.dlock.testing.TestApplication;
-import io.dlock.testing.TestApplications;
+import io.dlock.testing.application.TestApplication;
+import io.dlock.testing.application.TestApplications;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.ClientOptions.ReauthenticateBehavior;
 import io.lettuce.core.RedisCredentials;

@@ -2,7 +2,7 @@ package io.dlock.autoconfigure;
 
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.internal.worker.WorkerSupervisor;
-import io.dlock.testing.TestApplication;
+import io.dlock.testing.application.TestApplication;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.beans.factory.annotation.Autowired;

@@ -21,7 +21,7 @@ import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.reactive.ReactiveLocks;
-import io.dlock.testing.TestApplication;
+import io.dlock.testing.application.TestApplication;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

@@ -14,11 +14,11 @@ import io.dlock.LossReason;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
 import io.dlock.history.HistoryEntry.EventType;
-import io.dlock.testing.Operator;
+import io.dlock.internal.core.Operator;
 import io.dlock.testing.RedisServer;
-import io.dlock.testing.TestApplication;
-import io.dlock.testing.TestApplications;
 import io.dlock.testing.Timing;
+import io.dlock.testing.application.TestApplication;
+import io.dlock.testing.application.TestApplications;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 

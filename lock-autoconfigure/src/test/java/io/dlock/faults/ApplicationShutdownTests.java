@@ -10,8 +10,8 @@ import io.dlock.LockHolder;
 import io.dlock.history.HistoryEntry.EventType;
 import io.dlock.testing.NewThreads;
 import io.dlock.testing.RedisServer;
-import io.dlock.testing.TestApplication;
-import io.dlock.testing.TestApplications;
+import io.dlock.testing.application.TestApplication;
+import io.dlock.testing.application.TestApplications;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 

@@ -8,8 +8,8 @@ import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.TimeUnit;
 
 import io.dlock.testing.RedisCluster;
-import io.dlock.testing.TestApplicationProcess;
-import io.dlock.testing.TestApplications;
+import io.dlock.testing.application.TestApplicationProcess;
+import io.dlock.testing.application.TestApplications;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;

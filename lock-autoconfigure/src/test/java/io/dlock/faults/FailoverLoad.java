@@ -25,8 +25,8 @@ import io.dlock.annotation.MisfirePolicy;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.context.CurrentJob;
 import io.dlock.internal.core.PermitLeases;
-import io.dlock.testing.TestApplication;
 import io.dlock.testing.Timing;
+import io.dlock.testing.application.TestApplication;
 
 import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.context.ConfigurableApplicationContext;

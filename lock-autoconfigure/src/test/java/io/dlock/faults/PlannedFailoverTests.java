@@ -10,8 +10,8 @@ import java.util.function.Consumer;
 
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SentinelSet;
-import io.dlock.testing.TestApplications;
 import io.dlock.testing.Timing;
+import io.dlock.testing.application.TestApplications;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;

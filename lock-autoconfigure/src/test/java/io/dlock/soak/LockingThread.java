@@ -30,7 +30,7 @@ import io.dlock.LockStoreUnavailableException;
 import io.dlock.Permit;
 import io.dlock.history.HistoryEntry;
 import io.dlock.internal.core.PermitLeases;
-import io.dlock.testing.TestApplication;
+import io.dlock.testing.application.TestApplication;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -27,10 +27,10 @@ import io.dlock.history.Rule;
 import io.dlock.history.Violation;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
-import io.dlock.testing.TestApplication;
-import io.dlock.testing.TestApplicationProcess;
-import io.dlock.testing.TestApplications;
 import io.dlock.testing.Timing;
+import io.dlock.testing.application.TestApplication;
+import io.dlock.testing.application.TestApplicationProcess;
+import io.dlock.testing.application.TestApplications;
 import org.awaitility.Awaitility;
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Fixtures for dlock's own tests: real servers, proxies that inject network faults, and
- * applications.
+ * Fixtures that do not depend on dlock: real servers, and proxies that inject network
+ * faults.
  */
 @NullMarked
 package io.dlock.testing;

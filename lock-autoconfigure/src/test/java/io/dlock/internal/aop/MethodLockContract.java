@@ -23,7 +23,7 @@ import io.dlock.annotation.WithLock;
 import io.dlock.internal.aop.ResultType.Methods;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.InstanceStatus.AwaitedLock;
-import io.dlock.testing.Operator;
+import io.dlock.internal.core.Operator;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;

@@ -13,7 +13,6 @@ import io.dlock.LossReason;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.internal.store.LockStore;
-import io.dlock.testing.Operator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;

@@ -4,7 +4,6 @@ import java.util.concurrent.CompletableFuture;
 
 import io.dlock.Lease;
 import io.dlock.LossReason;
-import io.dlock.testing.Operator;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

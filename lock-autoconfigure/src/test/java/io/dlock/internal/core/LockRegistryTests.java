@@ -18,7 +18,6 @@ import io.dlock.LockRegistryClosedException;
 import io.dlock.LossReason;
 import io.dlock.internal.core.InstanceStatus.AwaitedLock;
 import io.dlock.internal.core.InstanceStatus.HeldLock;
-import io.dlock.testing.Operator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;

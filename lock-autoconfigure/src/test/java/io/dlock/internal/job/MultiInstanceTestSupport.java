@@ -6,9 +6,9 @@ import java.util.List;
 
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
-import io.dlock.testing.TestApplication;
-import io.dlock.testing.TestApplications;
-import io.dlock.testing.TestScheduling;
+import io.dlock.testing.application.TestApplication;
+import io.dlock.testing.application.TestApplications;
+import io.dlock.testing.application.TestScheduling;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;

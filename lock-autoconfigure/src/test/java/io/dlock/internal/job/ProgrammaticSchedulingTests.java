@@ -16,7 +16,7 @@ import io.dlock.annotation.WithLock;
 import io.dlock.context.CurrentJob;
 import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.internal.job.operations.JobReport;
-import io.dlock.testing.TestApplication;
+import io.dlock.testing.application.TestApplication;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

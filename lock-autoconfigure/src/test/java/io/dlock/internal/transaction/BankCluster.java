@@ -7,12 +7,12 @@ import java.util.concurrent.CompletableFuture;
 
 import io.dlock.LockRegistry;
 import io.dlock.annotation.WithLock;
+import io.dlock.internal.sql.SchemaScripts;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
-import io.dlock.testing.SchemaScripts;
-import io.dlock.testing.TestApplicationProcess;
-import io.dlock.testing.TestApplications;
 import io.dlock.testing.Timing;
+import io.dlock.testing.application.TestApplicationProcess;
+import io.dlock.testing.application.TestApplications;
 
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;

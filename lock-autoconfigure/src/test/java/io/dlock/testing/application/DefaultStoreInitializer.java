@@ -1,4 +1,4 @@
-package io.dlock.testing;
+package io.dlock.testing.application;
 
 import java.util.Map;
 

@@ -1,9 +1,8 @@
-package io.dlock.testing;
+package io.dlock.event;
 
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-import io.dlock.event.LockEvent;
 import org.awaitility.Awaitility;
 
 import org.springframework.context.event.EventListener;

@@ -1,11 +1,10 @@
-package io.dlock.testing;
+package io.dlock.internal.core;
 
 import java.util.Optional;
 import java.util.function.Function;
 
 import io.dlock.LockHolder;
 import io.dlock.LockRegistry;
-import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.Metadata;
 

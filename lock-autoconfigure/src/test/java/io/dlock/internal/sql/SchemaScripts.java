@@ -1,12 +1,10 @@
-package io.dlock.testing;
+package io.dlock.internal.sql;
 
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 
 import javax.sql.DataSource;
-
-import io.dlock.internal.sql.SchemaScript;
 
 import org.springframework.core.io.DefaultResourceLoader;
 import org.springframework.jdbc.datasource.init.ScriptUtils;

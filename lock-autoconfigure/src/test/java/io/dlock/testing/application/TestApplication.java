@@ -1,4 +1,4 @@
-package io.dlock.testing;
+package io.dlock.testing.application;
 
 import java.time.Duration;
 import java.util.List;
@@ -20,6 +20,7 @@ import io.dlock.LeaseDescription;
 import io.dlock.LockOptions;
 import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
+import io.dlock.event.EventRecorder;
 import io.dlock.history.HistoryEntry;
 import io.dlock.history.RecordingListener;
 import io.dlock.history.RecordingStore;

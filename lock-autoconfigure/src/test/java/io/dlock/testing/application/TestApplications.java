@@ -1,4 +1,4 @@
-package io.dlock.testing;
+package io.dlock.testing.application;
 
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -12,12 +12,20 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.dlock.Lease;
+import io.dlock.event.EventRecorder;
 import io.dlock.history.Checker;
 import io.dlock.history.History;
 import io.dlock.history.HistoryEntry;
 import io.dlock.history.HistoryEntry.EventType;
 import io.dlock.history.Limits;
 import io.dlock.history.Violation;
+import io.dlock.testing.CommandRecorder;
+import io.dlock.testing.DatabaseServer;
+import io.dlock.testing.RedisCluster;
+import io.dlock.testing.RedisServer;
+import io.dlock.testing.SentinelSet;
+import io.dlock.testing.TcpProxy;
+import io.dlock.testing.Timing;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
 import org.jspecify.annotations.Nullable;

@@ -1,4 +1,4 @@
-package io.dlock.testing;
+package io.dlock.testing.application;
 
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
@@ -19,7 +19,10 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
+import io.dlock.event.EventRecorder;
 import io.dlock.history.HistoryEntry;
+import io.dlock.testing.AwaitilityDefaults;
+import io.dlock.testing.ServerProcess;
 import org.jspecify.annotations.Nullable;
 
 /**
