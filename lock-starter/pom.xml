@@ -15,6 +15,7 @@
 
 	<properties>
 		<module.name>io.dlock.starter</module.name>
+		<test.forks>1</test.forks>
 		<!-- The oldest supported version. Gradle selects the highest version, so applications keep their own. -->
 		<spring-boot.version>3.5.0</spring-boot.version>
 	</properties>
@@ -27,6 +28,12 @@
 		<dependency>
 			<groupId>io.dlock</groupId>
 			<artifactId>dlock-spring-boot-autoconfigure</artifactId>
+			<version>${project.version}</version>
+		</dependency>
+		<dependency>
+			<groupId>io.dlock</groupId>
+			<artifactId>dlock-redis</artifactId>
+			<version>${project.version}</version>
 		</dependency>
 		<dependency>
 			<groupId>org.springframework.boot</groupId>

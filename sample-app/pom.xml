@@ -27,10 +27,12 @@
 		<dependency>
 			<groupId>io.dlock</groupId>
 			<artifactId>dlock-spring-boot-starter-jdbc</artifactId>
+			<version>${project.version}</version>
 		</dependency>
 		<dependency>
 			<groupId>io.dlock</groupId>
 			<artifactId>dlock-spring-boot-starter</artifactId>
+			<version>${project.version}</version>
 		</dependency>
 		<dependency>
 			<groupId>org.springframework.boot</groupId>
@@ -59,6 +61,7 @@
 				<dependency>
 					<groupId>io.dlock</groupId>
 					<artifactId>dlock-spring-boot-test</artifactId>
+					<version>${project.version}</version>
 					<scope>test</scope>
 				</dependency>
 				<dependency>
@@ -150,7 +153,7 @@
 			</dependencies>
 			<build>
 				<plugins>
-					<!-- Reports the skipped tests of all modules, so this module must be the last one. -->
+					<!-- Reports the skipped tests of all modules when Maven exits. -->
 					<plugin>
 						<groupId>org.codehaus.mojo</groupId>
 						<artifactId>exec-maven-plugin</artifactId>

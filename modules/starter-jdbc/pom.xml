@@ -8,6 +8,7 @@
 		<groupId>io.dlock</groupId>
 		<artifactId>dlock</artifactId>
 		<version>0.1.0-SNAPSHOT</version>
+		<relativePath>../../pom.xml</relativePath>
 	</parent>
 	<artifactId>dlock-spring-boot-starter-jdbc</artifactId>
 	<name>dlock Spring Boot starter for databases</name>
@@ -15,6 +16,7 @@
 
 	<properties>
 		<module.name>io.dlock.starter.jdbc</module.name>
+		<test.forks>1</test.forks>
 		<!-- The oldest supported version. Gradle selects the highest version, so applications keep their own. -->
 		<spring-boot.version>3.5.0</spring-boot.version>
 	</properties>
@@ -23,6 +25,12 @@
 		<dependency>
 			<groupId>io.dlock</groupId>
 			<artifactId>dlock-spring-boot-autoconfigure</artifactId>
+			<version>${project.version}</version>
+		</dependency>
+		<dependency>
+			<groupId>io.dlock</groupId>
+			<artifactId>dlock-jdbc</artifactId>
+			<version>${project.version}</version>
 		</dependency>
 		<dependency>
 			<groupId>org.springframework.boot</groupId>

@@ -8,6 +8,7 @@
 		<groupId>io.dlock</groupId>
 		<artifactId>dlock</artifactId>
 		<version>0.1.0-SNAPSHOT</version>
+		<relativePath>../../pom.xml</relativePath>
 	</parent>
 	<artifactId>dlock-spring-boot-test</artifactId>
 	<name>dlock Spring Boot test support</name>
@@ -15,6 +16,8 @@
 
 	<properties>
 		<module.name>io.dlock.test</module.name>
+		<cyclonedx.skip>false</cyclonedx.skip>
+		<test.forks>1</test.forks>
 		<!-- The oldest supported version, so that one jar serves all. The sample's tests use it on the latest version. -->
 		<spring-boot.version>3.5.0</spring-boot.version>
 	</properties>
@@ -22,9 +25,19 @@
 	<dependencies>
 		<dependency>
 			<groupId>io.dlock</groupId>
-			<artifactId>dlock-spring-boot-autoconfigure</artifactId>
+			<artifactId>dlock-core</artifactId>
+			<version>${project.version}</version>
+		</dependency>
+		<dependency>
+			<groupId>org.jspecify</groupId>
+			<artifactId>jspecify</artifactId>
 		</dependency>
 		<!-- The application supplies these, in the versions of its Spring Boot release. -->
+		<dependency>
+			<groupId>org.springframework</groupId>
+			<artifactId>spring-beans</artifactId>
+			<scope>provided</scope>
+		</dependency>
 		<dependency>
 			<groupId>org.springframework</groupId>
 			<artifactId>spring-context</artifactId>
@@ -33,11 +46,6 @@
 		<dependency>
 			<groupId>org.springframework</groupId>
 			<artifactId>spring-test</artifactId>
-			<scope>provided</scope>
-		</dependency>
-		<dependency>
-			<groupId>org.springframework</groupId>
-			<artifactId>spring-tx</artifactId>
 			<scope>provided</scope>
 		</dependency>
 	</dependencies>
@@ -55,16 +63,6 @@
 				<dependency>
 					<groupId>org.springframework.boot</groupId>
 					<artifactId>spring-boot-starter-test</artifactId>
-					<scope>test</scope>
-				</dependency>
-				<dependency>
-					<groupId>org.springframework.boot</groupId>
-					<artifactId>spring-boot-starter-jdbc</artifactId>
-					<scope>test</scope>
-				</dependency>
-				<dependency>
-					<groupId>com.h2database</groupId>
-					<artifactId>h2</artifactId>
 					<scope>test</scope>
 				</dependency>
 				<dependency>

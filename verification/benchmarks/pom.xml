@@ -8,6 +8,7 @@
 		<groupId>io.dlock</groupId>
 		<artifactId>dlock</artifactId>
 		<version>0.1.0-SNAPSHOT</version>
+		<relativePath>../../pom.xml</relativePath>
 	</parent>
 	<artifactId>benchmarks</artifactId>
 	<name>dlock benchmarks</name>
@@ -26,10 +27,12 @@
 		<dependency>
 			<groupId>io.dlock</groupId>
 			<artifactId>dlock-spring-boot-starter</artifactId>
+			<version>${project.version}</version>
 		</dependency>
 		<dependency>
 			<groupId>io.dlock</groupId>
 			<artifactId>dlock-spring-boot-starter-jdbc</artifactId>
+			<version>${project.version}</version>
 		</dependency>
 		<!-- The TCP proxy of the fault tests, which adds the network delay. -->
 		<dependency>

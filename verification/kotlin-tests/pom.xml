@@ -8,6 +8,7 @@
 		<groupId>io.dlock</groupId>
 		<artifactId>dlock</artifactId>
 		<version>0.1.0-SNAPSHOT</version>
+		<relativePath>../../pom.xml</relativePath>
 	</parent>
 	<artifactId>kotlin-tests</artifactId>
 	<name>dlock Kotlin tests</name>
@@ -27,6 +28,7 @@
 		<dependency>
 			<groupId>io.dlock</groupId>
 			<artifactId>dlock-spring-boot-starter</artifactId>
+			<version>${project.version}</version>
 			<scope>test</scope>
 		</dependency>
 		<dependency>

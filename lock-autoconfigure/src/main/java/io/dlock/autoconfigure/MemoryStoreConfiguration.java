@@ -22,7 +22,6 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.ImportSelector;
 import org.springframework.core.type.AnnotationMetadata;
-import org.springframework.util.ClassUtils;
 
 /**
  * Configures the in-memory store. If the test module is present, it supplies the store
@@ -76,14 +75,11 @@ class MemoryStoreConfiguration {
 	 * Imports the package-private configuration of {@code TestLocks}. A separate
 	 * auto-configuration would be missing from test slices that import only dlock's.
 	 */
-	record TestLocksSelector(ClassLoader classLoader) implements ImportSelector {
-
-		private static final String CONFIGURATION = "io.dlock.test.TestLocksConfiguration";
+	static class TestLocksSelector implements ImportSelector {
 
 		@Override
 		public String[] selectImports(AnnotationMetadata importing) {
-			boolean present = ClassUtils.isPresent(CONFIGURATION, this.classLoader);
-			return present ? new String[] { CONFIGURATION } : new String[0];
+			return new String[] { "io.dlock.test.TestLocksConfiguration" };
 		}
 
 	}

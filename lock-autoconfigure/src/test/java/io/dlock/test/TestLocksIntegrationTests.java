@@ -11,7 +11,9 @@ import org.junit.jupiter.api.Test;
 
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceTransactionManagerAutoConfiguration;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Configuration;
@@ -25,7 +27,8 @@ import static org.awaitility.Awaitility.await;
  * The tag makes CI also run them on the latest Spring Boot version.
  */
 @Tag("starter")
-@SpringBootTest(properties = { "dlock.store=memory", "dlock.leader-election.keys=leader" })
+@SpringBootTest(
+		properties = { "dlock.store=memory", "dlock.leader-election.keys=leader", "spring.autoconfigure.exclude=" })
 class TestLocksIntegrationTests {
 
 	@Autowired
@@ -77,7 +80,8 @@ class TestLocksIntegrationTests {
 	}
 
 	@Configuration(proxyBeanMethods = false)
-	@EnableAutoConfiguration
+	@ImportAutoConfiguration({ DlockAutoConfiguration.class, DataSourceAutoConfiguration.class,
+			DataSourceTransactionManagerAutoConfiguration.class })
 	static class Application {
 
 	}

@@ -35,7 +35,7 @@ class ApplicationBeansTests {
 
 	private static final String CLIENT = "lettuce|netty|reactor|redis-authx|spring-data-(redis|keyvalue)";
 
-	private static final String DLOCK = "lock-autoconfigure|lock-starter/target/classes|dlock-spring";
+	private static final String DLOCK = "(lock-autoconfigure|modules/[a-z]+)/target/|lock-starter/target/classes|/dlock-[^/]*\\.jar";
 
 	/**
 	 * The beans of dlock, and those that Spring Boot defines for Lettuce and its

@@ -21,8 +21,8 @@ import org.xml.sax.InputSource;
 
 /**
  * Ends the build's output with the number of skipped tests and the reasons, so that a
- * successful build cannot hide a missing server. It is part of this module because Maven
- * builds the sample last, and it runs in Maven's JVM (see {@code pom.xml}).
+ * successful build cannot hide a missing server. It runs in Maven's JVM (see
+ * {@code pom.xml}).
  */
 public final class SkippedTestsSummary {
 
@@ -31,15 +31,24 @@ public final class SkippedTestsSummary {
 
 	/**
 	 * Prints the summary when Maven exits, which is the only way to print it below the
-	 * reactor summary.
+	 * reactor summary. Other modules may still be running tests when this method is
+	 * called.
 	 * @param args the root directory of the project
 	 */
-	public static void main(String[] args) throws Exception {
+	public static void main(String[] args) {
 		Instant buildStart = Instant.ofEpochMilli(ManagementFactory.getRuntimeMXBean().getStartTime());
-		String summary = summarize(Path.of(args[0]), buildStart);
 		// The Exec plugin destroys the current thread group when this method returns.
 		ThreadGroup group = Thread.currentThread().getThreadGroup().getParent();
-		Runtime.getRuntime().addShutdownHook(new Thread(group, () -> System.out.print(summary)));
+		Runtime.getRuntime().addShutdownHook(new Thread(group, () -> print(Path.of(args[0]), buildStart)));
+	}
+
+	private static void print(Path root, Instant buildStart) {
+		try {
+			System.out.print(summarize(root, buildStart));
+		}
+		catch (Exception ex) {
+			throw new IllegalStateException("Failed to count the skipped tests", ex);
+		}
 	}
 
 	static String summarize(Path root, Instant buildStart) throws Exception {
@@ -69,8 +78,11 @@ public final class SkippedTestsSummary {
 
 	/** Finds the Surefire reports of all modules, ignoring those of earlier builds. */
 	private static List<Path> findReports(Path root, Instant buildStart) throws IOException {
+		List<Path> modules = list(root, "*");
+		modules.addAll(list(root.resolve("modules"), "*"));
+		modules.addAll(list(root.resolve("verification"), "*"));
 		List<Path> reports = new ArrayList<>();
-		for (Path module : list(root, "*")) {
+		for (Path module : modules) {
 			for (Path report : list(module.resolve("target/surefire-reports"), "TEST-*.xml")) {
 				if (Files.getLastModifiedTime(report).toInstant().isAfter(buildStart)) {
 					reports.add(report);

@@ -1,8 +1,10 @@
 package io.dlock.sample;
 
 import java.io.IOException;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.PathMatcher;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -31,6 +33,8 @@ import static org.awaitility.Awaitility.await;
  */
 class TroubleshootingGuideTests {
 
+	private static final PathMatcher SOURCES = FileSystems.getDefault().getPathMatcher("glob:**/src/main/java/**.java");
+
 	private static final Pattern COMMAND = Pattern.compile("redis-cli ([a-z][^`\n]+)");
 
 	/** Matches the first column of the table of log messages. */
@@ -47,9 +51,10 @@ class TroubleshootingGuideTests {
 
 	/** Returns the source code with concatenated string literals joined. */
 	private static String code() throws IOException {
-		try (Stream<Path> files = Files.walk(Path.of("..", "lock-autoconfigure", "src", "main", "java"))) {
+		try (Stream<Path> files = Stream.concat(Files.walk(Path.of("../lock-autoconfigure/src")),
+				Files.walk(Path.of("../modules")))) {
 			StringBuilder code = new StringBuilder();
-			for (Path file : files.filter(Files::isRegularFile).toList()) {
+			for (Path file : files.filter(SOURCES::matches).toList()) {
 				code.append(Files.readString(file));
 			}
 			return code.toString().replaceAll("\"\\s*\\+\\s*\"|\\\\\n\\s*", "");

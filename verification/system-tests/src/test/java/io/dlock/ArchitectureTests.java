@@ -41,6 +41,7 @@ import io.dlock.internal.sql.SchemaScript;
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore;
+import io.dlock.testing.ProjectFiles;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
@@ -172,6 +173,7 @@ class ArchitectureTests {
 
 	private final JavaClasses classes = new ClassFileImporter()
 		.withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
+		.withImportOption((location) -> !location.contains("-tests.jar") && !location.contains("/io/dlock/testing/"))
 		.importPackages("io.dlock");
 
 	Set<String> packages() {
@@ -208,7 +210,8 @@ class ArchitectureTests {
 			.haveNameMatching(".*(Job|Worker|Misfire|Schedul).*")
 			.check(this.classes);
 		// Kotlin's Job is an unrelated return type that the validator rejects.
-		String sources = read(Path.of("src/main/java/io/dlock/internal/aop"), ".java").replace("(Job|Deferred", "");
+		String sources = read(ProjectFiles.resolve("modules/aop/src/main/java/io/dlock/internal/aop"), ".java")
+			.replace("(Job|Deferred", "");
 		assertThat(sources).doesNotContainIgnoringCase("job", "worker");
 	}
 
@@ -496,9 +499,9 @@ class ArchitectureTests {
 	 */
 	@Test
 	void internalDocumentationRefersToExistingCode() throws IOException {
-		String sources = read(Path.of("src"), ".java") + read(Path.of("..", "lock-test", "src"), ".java")
-				+ read(Path.of("..", "benchmarks", "src"), ".java");
-		String pages = read(Path.of("..", "docs", "internals"), ".md") + read(Path.of("src"), "package-info.java");
+		String sources = readAll(".java");
+		String pages = read(ProjectFiles.resolve("docs/internals"), ".md")
+				+ read(ProjectFiles.resolve("verification/model"), ".md") + readAll("package-info.java");
 		List<MatchResult> names = Pattern
 			.compile("(?:`|@link |@code |<br>(?:\\w+, )?)([A-Z][a-z]+[A-Z]\\w*)(?:\\.(\\w+))?")
 			.matcher(pages)
@@ -509,6 +512,11 @@ class ArchitectureTests {
 			.filter((name) -> !Pattern.compile("[ .]" + name.group(1) + "[ ;.(<]").matcher(sources).find()
 					|| (name.group(2) != null && !sources.contains(" " + name.group(2) + "(")))
 			.map(MatchResult::group)).isEmpty();
+	}
+
+	private static String readAll(String suffix) throws IOException {
+		return read(ProjectFiles.resolve("lock-autoconfigure/src"), suffix)
+				+ read(ProjectFiles.resolve("modules"), suffix) + read(ProjectFiles.resolve("verification"), suffix);
 	}
 
 	private static String read(Path directory, String suffix) throws IOException {

@@ -1,0 +1,105 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0"
+		xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+		xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
+	<modelVersion>4.0.0</modelVersion>
+
+	<parent>
+		<groupId>io.dlock</groupId>
+		<artifactId>dlock</artifactId>
+		<version>0.1.0-SNAPSHOT</version>
+		<relativePath>../../pom.xml</relativePath>
+	</parent>
+	<artifactId>dlock-bom</artifactId>
+	<packaging>pom</packaging>
+	<name>dlock BOM</name>
+	<description>Manages the versions of all published dlock artifacts</description>
+
+	<dependencyManagement>
+		<dependencies>
+			<dependency>
+				<groupId>io.dlock</groupId>
+				<artifactId>dlock-core</artifactId>
+				<version>${project.version}</version>
+			</dependency>
+			<dependency>
+				<groupId>io.dlock</groupId>
+				<artifactId>dlock-redis</artifactId>
+				<version>${project.version}</version>
+			</dependency>
+			<dependency>
+				<groupId>io.dlock</groupId>
+				<artifactId>dlock-jdbc</artifactId>
+				<version>${project.version}</version>
+			</dependency>
+			<dependency>
+				<groupId>io.dlock</groupId>
+				<artifactId>dlock-transaction</artifactId>
+				<version>${project.version}</version>
+			</dependency>
+			<dependency>
+				<groupId>io.dlock</groupId>
+				<artifactId>dlock-aop</artifactId>
+				<version>${project.version}</version>
+			</dependency>
+			<dependency>
+				<groupId>io.dlock</groupId>
+				<artifactId>dlock-jobs</artifactId>
+				<version>${project.version}</version>
+			</dependency>
+			<dependency>
+				<groupId>io.dlock</groupId>
+				<artifactId>dlock-actuator</artifactId>
+				<version>${project.version}</version>
+			</dependency>
+			<dependency>
+				<groupId>io.dlock</groupId>
+				<artifactId>dlock-spring-boot-autoconfigure</artifactId>
+				<version>${project.version}</version>
+			</dependency>
+			<dependency>
+				<groupId>io.dlock</groupId>
+				<artifactId>dlock-spring-boot-starter</artifactId>
+				<version>${project.version}</version>
+			</dependency>
+			<dependency>
+				<groupId>io.dlock</groupId>
+				<artifactId>dlock-spring-boot-starter-jdbc</artifactId>
+				<version>${project.version}</version>
+			</dependency>
+			<dependency>
+				<groupId>io.dlock</groupId>
+				<artifactId>dlock-spring-boot-test</artifactId>
+				<version>${project.version}</version>
+			</dependency>
+		</dependencies>
+	</dependencyManagement>
+
+	<build>
+		<plugins>
+			<!-- Removes the parent, which would impose its Spring Boot version on applications that import the BOM. -->
+			<plugin>
+				<groupId>org.codehaus.mojo</groupId>
+				<artifactId>flatten-maven-plugin</artifactId>
+				<version>1.7.3</version>
+				<configuration>
+					<flattenMode>ossrh</flattenMode>
+					<pomElements>
+						<dependencyManagement>interpolate</dependencyManagement>
+						<profiles>remove</profiles>
+					</pomElements>
+					<outputDirectory>${project.build.directory}</outputDirectory>
+					<updatePomFile>true</updatePomFile>
+				</configuration>
+				<executions>
+					<execution>
+						<phase>package</phase>
+						<goals>
+							<goal>flatten</goal>
+						</goals>
+					</execution>
+				</executions>
+			</plugin>
+		</plugins>
+	</build>
+</project>
