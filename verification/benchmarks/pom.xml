@@ -37,9 +37,14 @@
 		<!-- The TCP proxy of the fault tests, which adds the network delay. -->
 		<dependency>
 			<groupId>io.dlock</groupId>
-			<artifactId>dlock-spring-boot-autoconfigure</artifactId>
+			<artifactId>dlock-fixtures</artifactId>
 			<version>${project.version}</version>
-			<type>test-jar</type>
+			<exclusions>
+				<exclusion>
+					<groupId>*</groupId>
+					<artifactId>*</artifactId>
+				</exclusion>
+			</exclusions>
 		</dependency>
 		<dependency>
 			<groupId>org.springframework.boot</groupId>
