@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Provides access to the README and the pages in {@code docs}.
+ * Provides access to the READMEs, the contributor guide and the pages in {@code docs}.
  */
 final class Documentation {
 
@@ -37,9 +37,10 @@ final class Documentation {
 
 	static List<Path> pages() {
 		try (Stream<Path> docs = Files.walk(ROOT.resolve("docs"))) {
-			return Stream.concat(Stream.of(ROOT.resolve("README.md")), docs.sorted())
-				.filter((page) -> page.toString().endsWith(".md"))
-				.toList();
+			Stream<Path> others = Stream
+				.of("README.md", "CONTRIBUTING.md", "verification/benchmarks/README.md", "verification/model/README.md")
+				.map(ROOT::resolve);
+			return Stream.concat(others, docs.sorted()).filter((page) -> page.toString().endsWith(".md")).toList();
 		}
 		catch (IOException ex) {
 			throw new UncheckedIOException(ex);
