@@ -18,8 +18,8 @@ import org.slf4j.LoggerFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 /**
- * Moves this instance to the new master in a Sentinel failover. The package documentation
- * describes the algorithm.
+ * Moves this instance to the new master in a Sentinel failover.
+ * {@code docs/internals/design.md} describes the algorithm.
  * <p>
  * A {@code SentinelPoller} thread starts the move by calling
  * {@link #disconnectIfMasterReplaced()}. That wakes the thread of the
