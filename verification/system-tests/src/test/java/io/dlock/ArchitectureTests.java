@@ -70,99 +70,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS) // Avoids retaining the imported classes.
 class ArchitectureTests {
 
-	/** The permitted dependencies of each package, besides the JDK and JSpecify. */
-	private static final Map<String, Set<String>> ALLOWED_DEPENDENCIES = Map.ofEntries(
-			Map.entry("io.dlock", Set.of("org.springframework.dao")), //
-			Map.entry("io.dlock.internal", Set.of()), //
-			Map.entry("io.dlock.internal.store.memory", Set.of("io.dlock", "io.dlock.internal.store")), //
-			// Belongs to lock-test, so it is checked only if that is on the classpath.
-			Map.entry("io.dlock.test",
-					Set.of("io.dlock", "io.dlock.event", "io.dlock.internal.testsupport",
-							"io.dlock.internal.transaction", "org.springframework..")), //
-			Map.entry("io.dlock.annotation", Set.of("org.springframework.core.annotation..")), //
-			Map.entry("io.dlock.context", Set.of("io.dlock", "io.dlock.internal.core")), //
-			Map.entry("io.dlock.reactive",
-					Set.of("io.dlock", "io.dlock.internal.reactive", "reactor..", "org.reactivestreams..")), //
-			Map.entry("io.dlock.internal.reactive",
-					Set.of("io.dlock", "io.dlock.internal.core", "io.dlock.internal.aop", "reactor..",
-							"org.reactivestreams..", "org.slf4j..", "org.springframework..", "org.aopalliance..",
-							"io.micrometer.observation..")), //
-			Map.entry("io.dlock.event", Set.of("io.dlock", "org.springframework.context..")), //
-			Map.entry("io.dlock.internal.store", Set.of("io.dlock")), //
-			Map.entry("io.dlock.internal.core",
-					Set.of("io.dlock", "io.dlock.event", "io.dlock.internal.store", "org.slf4j..")), //
-			Map.entry("io.dlock.internal.store.redis",
-					Set.of("io.dlock", "io.dlock.internal.store", "io.dlock.internal.store.redis.client",
-							"io.dlock.internal.store.redis.sentinel", "org.slf4j..", "io.lettuce..",
-							"org.springframework.data.redis..")), //
-			Map.entry("io.dlock.internal.store.redis.sentinel",
-					Set.of("io.dlock.internal.store", "io.dlock.internal.store.redis.client", "org.slf4j..",
-							"io.lettuce..", "org.springframework.data.redis..")), //
-			Map.entry("io.dlock.internal.store.redis.client",
-					Set.of("io.dlock.internal.store", "org.slf4j..", "io.lettuce..", "io.netty..", "reactor..",
-							"org.reactivestreams..", "org.springframework..")), //
-			Map.entry("io.dlock.internal.store.jdbc",
-					Set.of("io.dlock", "io.dlock.internal.store", "io.dlock.internal.sql", "io.dlock.internal.fence",
-							"org.slf4j..", "org.postgresql..", "com.zaxxer.hikari..", "org.springframework..")), //
-			Map.entry("io.dlock.internal.sql", Set.of("org.postgresql..")), //
-			Map.entry("io.dlock.internal.fence",
-					Set.of("io.dlock", "io.dlock.internal.core", "io.dlock.internal.sql", "org.slf4j..",
-							"org.postgresql..", "com.zaxxer.hikari..", "jakarta.persistence..",
-							"org.springframework..")), //
-			Map.entry("io.dlock.internal.aop",
-					Set.of("io.dlock", "io.dlock.annotation", "io.dlock.internal.core", "org.slf4j..",
-							"org.springframework..", "org.aopalliance..", "io.micrometer.observation..")), //
-			Map.entry("io.dlock.internal.worker",
-					Set.of("io.dlock", "io.dlock.annotation", "io.dlock.internal.store", "io.dlock.internal.core",
-							"io.dlock.internal.aop", "io.dlock.internal.job.history", "org.slf4j..",
-							"org.springframework..", "io.micrometer.observation..")), //
-			Map.entry("io.dlock.internal.job", Set.of()), //
-			Map.entry("io.dlock.internal.job.definition",
-					Set.of("io.dlock", "io.dlock.annotation", "io.dlock.internal.store", "io.dlock.internal.core",
-							"io.dlock.internal.aop", "org.slf4j..", "org.springframework..", "org.aopalliance..")), //
-			Map.entry("io.dlock.internal.job.scheduling",
-					Set.of("io.dlock.internal.core", "io.dlock.internal.aop", "io.dlock.internal.job.definition",
-							"org.slf4j..", "org.springframework..", "org.aopalliance..",
-							"io.micrometer.observation..")), //
-			Map.entry("io.dlock.internal.job.history",
-					Set.of("io.dlock", "io.dlock.internal.store", "io.dlock.internal.core",
-							"io.dlock.internal.job.definition", "io.dlock.internal.job.scheduling", "org.slf4j..",
-							"org.springframework.util")), //
-			Map.entry("io.dlock.internal.job.execution",
-					Set.of("io.dlock", "io.dlock.internal.store", "io.dlock.internal.core", "io.dlock.internal.aop",
-							"io.dlock.internal.reactive", "io.dlock.internal.job.definition",
-							"io.dlock.internal.job.scheduling", "io.dlock.internal.job.history", "reactor..",
-							"org.reactivestreams..", "org.slf4j..", "org.springframework..", "org.aopalliance..",
-							"io.micrometer.observation..")), //
-			Map.entry("io.dlock.internal.job.operations",
-					Set.of("io.dlock", "io.dlock.internal.store", "io.dlock.internal.core",
-							"io.dlock.internal.job.definition", "io.dlock.internal.job.scheduling",
-							"io.dlock.internal.job.history", "io.dlock.internal.job.execution", "org.slf4j..",
-							"org.springframework..")), //
-			Map.entry("io.dlock.internal.transaction",
-					Set.of("io.dlock", "io.dlock.internal.core", "io.dlock.internal.fence", "org.slf4j..",
-							"org.hibernate..", "jakarta.persistence..", "org.springframework..")), //
-			Map.entry("io.dlock.internal.actuate",
-					Set.of("io.dlock", "io.dlock.annotation", "io.dlock.event", "io.dlock.internal.store",
-							"io.dlock.internal.core", "io.dlock.internal.worker", "io.dlock.internal.job.definition",
-							"io.dlock.internal.job.history", "io.dlock.internal.job.operations", "org.slf4j..",
-							"io.micrometer..", "reactor..", "org.springframework..", "org.aopalliance..")), //
-			Map.entry("io.dlock.internal.testsupport",
-					Set.of("io.dlock", "io.dlock.event", "io.dlock.internal.store", "io.dlock.internal.store.memory",
-							"io.dlock.internal.core", "io.dlock.internal.worker", "io.dlock.internal.lifecycle",
-							"org.springframework.beans..")), //
-			Map.entry("io.dlock.internal.lifecycle",
-					Set.of("io.dlock", "io.dlock.annotation", "io.dlock.event", "io.dlock.internal.core",
-							"io.dlock.internal.store.redis.client", "io.dlock.internal.job.operations",
-							"io.dlock.internal.worker", "org.slf4j..", "org.springframework..")), //
-			Map.entry("io.dlock.internal.diagnostics",
-					Set.of("io.dlock", "io.dlock.annotation", "io.dlock.event", "io.dlock.internal.core",
-							"io.dlock.internal.lifecycle", "org.slf4j..", "org.springframework..")), //
-			Map.entry("io.dlock.internal.shedlock",
-					Set.of("io.dlock", "io.dlock.internal.core", "io.dlock.internal.job.definition",
-							"io.dlock.internal.lifecycle", "net.javacrumbs.shedlock..", "org.slf4j..",
-							"org.springframework..")), //
-			Map.entry("io.dlock.autoconfigure", Set.of("..")));
+	/**
+	 * The permitted dependencies of each package in the core module, besides the JDK and
+	 * JSpecify. The POMs define the dependencies between modules.
+	 */
+	private static final Map<String, Set<String>> CORE_DEPENDENCIES = Map.of( //
+			"io.dlock", Set.of("org.springframework.dao"), //
+			"io.dlock.annotation", Set.of("org.springframework.core.annotation.."), //
+			"io.dlock.context", Set.of("io.dlock", "io.dlock.internal.core"), //
+			"io.dlock.event", Set.of("io.dlock", "org.springframework.context.."), //
+			"io.dlock.internal.store", Set.of("io.dlock"), //
+			"io.dlock.internal.store.memory", Set.of("io.dlock", "io.dlock.internal.store"), //
+			"io.dlock.internal.core", Set.of("io.dlock", "io.dlock.event", "io.dlock.internal.store", "org.slf4j.."));
 
 	private static final String CORE = "io.dlock.internal.core";
 
@@ -180,13 +99,14 @@ class ArchitectureTests {
 		return this.classes.stream().map(JavaClass::getPackageName).collect(Collectors.toCollection(TreeSet::new));
 	}
 
+	Set<String> corePackages() {
+		return CORE_DEPENDENCIES.keySet();
+	}
+
 	@ParameterizedTest
-	@MethodSource("packages")
+	@MethodSource("corePackages")
 	void packageHasOnlyAllowedDependencies(String name) {
-		assertThat(ALLOWED_DEPENDENCIES).containsKey(name);
-		String[] allowed = Stream
-			.of(Set.of(name, "java..", "javax.net.ssl..", "javax.sql..", "org.jspecify.annotations.."),
-					ALLOWED_DEPENDENCIES.get(name))
+		String[] allowed = Stream.of(Set.of(name, "java..", "org.jspecify.annotations.."), CORE_DEPENDENCIES.get(name))
 			.flatMap(Set::stream)
 			.toArray(String[]::new);
 		ArchRuleDefinition.classes()
@@ -200,6 +120,19 @@ class ArchitectureTests {
 			.check(this.classes);
 	}
 
+	/** The port and the engine share a module, so the build cannot enforce this. */
+	@Test
+	void storesDoNotDependOnEngine() {
+		ArchRuleDefinition.noClasses()
+			.that()
+			.resideInAnyPackage("io.dlock.internal.store..", "io.dlock.internal.sql")
+			.should()
+			.dependOnClassesThat()
+			.resideInAPackage(CORE)
+			.check(this.classes);
+	}
+
+	/** The annotations of jobs and workers are in the core, which aop can see. */
 	@Test
 	void aopKnowsNothingAboutJobsOrWorkers() throws IOException {
 		ArchRuleDefinition.noClasses()
