@@ -51,10 +51,10 @@ class TroubleshootingGuideTests {
 
 	/** Returns the source code with concatenated string literals joined. */
 	private static String code() throws IOException {
-		try (Stream<Path> files = Stream.concat(Files.walk(Path.of("../lock-autoconfigure/src")),
-				Files.walk(Path.of("../modules")))) {
+		try (Stream<Path> autoconfigure = Files.walk(Path.of("../lock-autoconfigure/src"));
+				Stream<Path> modules = Files.walk(Path.of("../modules"))) {
 			StringBuilder code = new StringBuilder();
-			for (Path file : files.filter(SOURCES::matches).toList()) {
+			for (Path file : Stream.concat(autoconfigure, modules).filter(SOURCES::matches).toList()) {
 				code.append(Files.readString(file));
 			}
 			return code.toString().replaceAll("\"\\s*\\+\\s*\"|\\\\\n\\s*", "");

@@ -10,7 +10,6 @@ import io.dlock.context.CurrentJob
 import io.dlock.context.CurrentLock
 import io.dlock.internal.core.InternalRegistry
 import io.dlock.internal.job.operations.JobOperations
-import io.dlock.internal.job.operations.JobOperations
 import io.dlock.reactive.ReactiveLocks
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineName

@@ -17,8 +17,6 @@ import io.micrometer.observation.ObservationRegistry;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.core.env.MapPropertySource;
 
-import static org.mockito.BDDMockito.given;
-
 /**
  * A minimal application context whose annotated methods use {@link InMemoryLocks}.
  * Subclasses add further annotations.

@@ -46,7 +46,7 @@ class LockIdiomTests {
 
 	private final AopTestContext context = new AopTestContext();
 
-	private final DefaultLockRegistry locks = (DefaultLockRegistry) this.context.locks.registry();
+	private final DefaultLockRegistry locks = this.context.locks.registry();
 
 	private final Transactions transactions = new Transactions();
 

@@ -110,6 +110,7 @@ class GracefulShutdownTests {
 	}
 
 	/** The thread that performs the shutdown may have submitted the backlog itself. */
+	@SuppressWarnings("FutureReturnValueIgnored") // Both nested futures are awaited.
 	private Future<?> beginShutdownAndAwaitRejection(Runnable step) throws Exception {
 		CompletableFuture<Lease> waiter = this.shutdownThread.submit(() -> this.busy.acquireAsync()).get();
 		Future<?> shutdown = this.shutdownThread.submit(step);
