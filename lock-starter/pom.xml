@@ -15,6 +15,7 @@
 
 	<properties>
 		<module.name>io.dlock.starter</module.name>
+		<empty-javadoc.phase>package</empty-javadoc.phase>
 		<test.forks>1</test.forks>
 		<!-- The oldest supported version. Gradle selects the highest version, so applications keep their own. -->
 		<spring-boot.version>3.5.0</spring-boot.version>
@@ -96,29 +97,6 @@
 					<scope>test</scope>
 				</dependency>
 			</dependencies>
-		</profile>
-		<profile>
-			<id>release</id>
-			<build>
-				<plugins>
-					<plugin>
-						<groupId>org.apache.maven.plugins</groupId>
-						<artifactId>maven-jar-plugin</artifactId>
-						<executions>
-							<!-- The starter has no classes, but Maven Central expects a Javadoc jar. -->
-							<execution>
-								<id>empty-javadoc</id>
-								<goals>
-									<goal>jar</goal>
-								</goals>
-								<configuration>
-									<classifier>javadoc</classifier>
-								</configuration>
-							</execution>
-						</executions>
-					</plugin>
-				</plugins>
-			</build>
 		</profile>
 	</profiles>
 </project>

@@ -16,6 +16,7 @@
 
 	<properties>
 		<module.name>io.dlock.redis</module.name>
+		<empty-javadoc.phase>package</empty-javadoc.phase>
 		<cyclonedx.skip>false</cyclonedx.skip>
 		<test-jar.skip>false</test-jar.skip>
 	</properties>
