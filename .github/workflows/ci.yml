@@ -4,6 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call: # A release starts with the same checks.
 
 permissions:
   contents: read
@@ -13,9 +14,31 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  build:
+  stages:
+    name: List the stages
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: list
+        shell: bash
+        run: |
+          names=$(.ci/run --list | jq -Rnc '[inputs]')
+          echo "names=$names" >>"$GITHUB_OUTPUT"
+
+  stage:
+    name: ${{ matrix.stage }}
+    needs: stages
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: ${{ fromJSON(needs.stages.outputs.names) }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -32,5 +55,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - name: Install servers
         run: sudo .ci/install
-      - name: Run all stages
-        run: .ci/run
+      - name: Run the stage
+        run: .ci/run "$STAGE"
+        env:
+          STAGE: ${{ matrix.stage }}
