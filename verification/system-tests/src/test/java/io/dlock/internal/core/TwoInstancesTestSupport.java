@@ -21,6 +21,7 @@ import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.EnumSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 /**
  * Base class for tests of locks with two instances that compete for them. Each test runs
@@ -59,6 +60,8 @@ abstract class TwoInstancesTestSupport {
 		this.lock = this.registry.obtain("a");
 		for (DefaultLockRegistry each : List.of(this.registry, this.elsewhere)) {
 			each.start();
+			// The first connection of a cold JVM can outlast the command timeout.
+			await().until(each::isReady);
 			assertThat(each.holder("a")).as("connected").isEmpty();
 		}
 	}
