@@ -91,7 +91,7 @@ class DashboardTests {
 					"Connection timed out");
 			await().atMost(Duration.ofMinutes(1))
 				.untilAsserted(() -> assertThat(this.browser.findElement(By.id("locks")).getText())
-					.contains("payment-provider", "5 shared holders", "2 on this instance", "3 on shop@web-2")
+					.contains("payment-provider", "5 of 5 permits", "2 on this instance", "3 on shop@web-2")
 					.doesNotContain("refreshing"));
 			Browser.screenshot(this.browser, "dashboard");
 			Browser.setColorScheme(this.browser, "dark");
