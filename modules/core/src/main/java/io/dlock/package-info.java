@@ -22,8 +22,7 @@
  * <p>
  * Apart from callbacks and listeners, the interfaces in this package are not intended to
  * be implemented by applications, and they may gain methods in any release. The
- * implementation is in {@code io.dlock.internal}, whose documentation is the starting
- * point for contributors.
+ * implementation is in {@code io.dlock.internal}.
  */
 @NullMarked
 package io.dlock;

@@ -43,9 +43,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * The default {@link LockRegistry}, backed by a {@link LockStore}. It can be started and
  * stopped repeatedly, and each start opens a {@link RegistrySession} with a new instance
- * ID. Only the code that creates, starts or verifies the registry refers to this class.
- * This class is thread-safe. It is not final, so that an application can advise the bean
- * with a class-based proxy.
+ * ID. Only the code that creates or starts the registry refers to this class. This class
+ * is thread-safe. It is not final, so that an application can advise the bean with a
+ * class-based proxy.
  */
 public class DefaultLockRegistry implements InternalRegistry {
 

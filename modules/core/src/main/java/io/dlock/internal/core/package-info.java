@@ -41,11 +41,9 @@
  * until it is released or its grant expires.
  * </ol>
  * <p>
- * A permit or a read lock takes the same steps, but each of its waiters has a separate
- * state machine and request. The store lets such <em>shared</em> grants hold a key
- * together. A {@link SharedWaiterQueue} admits only the oldest waiters of a key to step
- * 2, and keeps the others until it is their turn. {@link DefaultSemaphore} hands its
- * leases out as permits, and {@link OpenPermits} decides when their work has to stop.
+ * A permit or a read lock takes the same steps, except that its waiter first passes
+ * through a {@link SharedWaiterQueue} and then has a dedicated state machine and request.
+ * {@code docs/internals/design.md} describes these <em>shared grants</em>.
  * <p>
  * {@link LockStateMachine} makes the decisions in steps 2 to 7, so read it first. The
  * store's side of each step is in {@link io.dlock.internal.store.StoredLock}, and for
@@ -80,8 +78,8 @@
  * not affect its validity and changes through its own methods. Code outside this package
  * sees a lease as a {@link io.dlock.Lease}, a {@link LeaseControl} (annotated methods,
  * jobs and workers) or a {@link TransactionalLease} (transactions), and the registry as
- * an {@link InternalRegistry}. Only the code that creates, starts or verifies the
- * registry refers to {@link DefaultLockRegistry}.
+ * an {@link InternalRegistry}. Only the code that creates or starts the registry refers
+ * to {@link DefaultLockRegistry}.
  */
 @NullMarked
 package io.dlock.internal.core;
