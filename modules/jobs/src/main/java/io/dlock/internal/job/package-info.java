@@ -4,29 +4,29 @@
  *
  * <h2>Packages</h2>
  * <p>
- * Each package depends only on those before it:
+ * Each package depends only on those listed before it:
  * <ol>
  * <li>{@code definition} reads the annotation.
  * <li>{@code scheduling} connects jobs to Spring's scheduler.
- * <li>{@code history} stores what has run, and derives what is due.
+ * <li>{@code history} stores past executions and determines when the next one is due.
  * <li>{@code execution} claims an execution, runs it and records its outcome.
- * <li>{@code operations} serves operators, and polls the history.
+ * <li>{@code operations} implements operator actions and polls the history.
  * </ol>
  *
  * <h2>From trigger to outcome</h2>
  * <ol>
- * <li><strong>Trigger.</strong> Spring's scheduler runs a
- * {@link io.dlock.internal.job.scheduling.JobTask}, in which
- * {@link io.dlock.internal.job.scheduling.JobSchedulingConfigurer} has wrapped the
- * application's task. Its {@link io.dlock.internal.job.scheduling.TaskFiring} marks the
- * call as scheduled. Retries, {@link io.dlock.internal.job.operations.JobPoller} and the
- * manual executions of {@link io.dlock.internal.job.operations.JobOperations} start here
- * too.
+ * <li><strong>Trigger.</strong>
+ * {@link io.dlock.internal.job.scheduling.JobSchedulingConfigurer} wraps the
+ * application's task in a {@link io.dlock.internal.job.scheduling.JobTask}, which
+ * Spring's scheduler runs. Each run is a
+ * {@link io.dlock.internal.job.scheduling.TaskFiring}, which marks the call as scheduled.
+ * Retries, {@link io.dlock.internal.job.operations.JobPoller} and the manual executions
+ * of {@link io.dlock.internal.job.operations.JobOperations} start here too.
  * <li><strong>Claim.</strong> The call reaches
  * {@link io.dlock.internal.job.execution.JobInterceptor}, where
  * {@link io.dlock.internal.job.execution.ExecutionClaimer} claims the execution that is
- * due. {@link io.dlock.internal.job.history.ExecutionPlanner} holds all rules for what is
- * due, including retries and misfires.
+ * due. {@link io.dlock.internal.job.history.ExecutionPlanner} decides which execution
+ * that is, taking retries and misfires into account.
  * <li><strong>Method.</strong>
  * {@link io.dlock.internal.job.execution.JobMethodInvocation} runs the method under its
  * lock.
@@ -48,8 +48,8 @@
  * {@link io.dlock.internal.job.definition.JobPolicy} instead, because the planner sees
  * only the policy.
  * <li>Apply it in the step that it affects. To show it to operators, add it to
- * {@link io.dlock.internal.job.operations.JobReport} and to {@code JobDescriptor} in
- * {@code actuate}.
+ * {@link io.dlock.internal.job.operations.JobReport} and to {@code JobDescriptor} in the
+ * Actuator module.
  * </ol>
  *
  * <h2>Why a scheduled execution runs once</h2>

@@ -1,6 +1,6 @@
 /**
- * Reads and validates {@link io.dlock.annotation.SingletonJob}. The result is a
- * {@link io.dlock.internal.job.definition.JobDefinition} for each job in the
+ * Reads and validates {@link io.dlock.annotation.SingletonJob}. Each job is described by
+ * a {@link io.dlock.internal.job.definition.JobDefinition}, which is registered in the
  * {@link io.dlock.internal.job.definition.JobCatalog}.
  */
 @NullMarked

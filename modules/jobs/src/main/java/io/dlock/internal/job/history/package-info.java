@@ -1,8 +1,8 @@
 /**
- * Keeps the executions and the pause of each job in the store, through the
- * {@link io.dlock.internal.job.history.JobStateRepository}. The
- * {@link io.dlock.internal.job.history.ExecutionPlanner} derives the next execution from
- * them.
+ * Stores the execution history and pause state of each job.
+ * {@link io.dlock.internal.job.history.JobStateRepository} reads and writes this state,
+ * and {@link io.dlock.internal.job.history.ExecutionPlanner} derives the next execution
+ * from it.
  */
 @NullMarked
 package io.dlock.internal.job.history;

@@ -1,7 +1,7 @@
 /**
- * Connects jobs to Spring's scheduler. Each scheduled task becomes a
- * {@link io.dlock.internal.job.scheduling.JobTask}, whose firings mark the calls of jobs
- * as scheduled.
+ * Connects jobs to Spring's scheduler. Each scheduled task is wrapped in a
+ * {@link io.dlock.internal.job.scheduling.JobTask}, so that a scheduled call to a job can
+ * be distinguished from a direct call.
  */
 @NullMarked
 package io.dlock.internal.job.scheduling;

@@ -1,6 +1,7 @@
 /**
- * Connects Lettuce with the application's current settings and credentials, and
- * classifies its errors. The store and the Sentinel client both build on this package.
+ * Creates Lettuce connections with the application's current settings and credentials,
+ * and classifies their errors. The store and the Sentinel client both build on this
+ * package.
  */
 @NullMarked
 package io.dlock.internal.store.redis.client;
