@@ -12,7 +12,7 @@
 	</parent>
 	<artifactId>dlock-actuator</artifactId>
 	<name>dlock Actuator support</name>
-	<description>The Actuator endpoint with its dashboard, the health details and the meters</description>
+	<description>Actuator endpoint, dashboard, health details and meters for locks and jobs</description>
 
 	<properties>
 		<module.name>io.dlock.actuator</module.name>

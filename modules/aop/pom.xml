@@ -12,7 +12,7 @@
 	</parent>
 	<artifactId>dlock-aop</artifactId>
 	<name>dlock annotations</name>
-	<description>Runs an annotated method under its locks or permit, whether it is blocking or reactive</description>
+	<description>Runs blocking and reactive methods under the locks or permits that their annotations declare</description>
 
 	<properties>
 		<module.name>io.dlock.aop</module.name>

@@ -12,7 +12,7 @@
 	</parent>
 	<artifactId>dlock-core</artifactId>
 	<name>dlock core</name>
-	<description>The API, its events, the lease engine, the port for lock stores and the in-memory store</description>
+	<description>The dlock API and events, the lease engine, the lock store interface and an in-memory store</description>
 
 	<properties>
 		<module.name>io.dlock</module.name>

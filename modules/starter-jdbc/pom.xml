@@ -12,7 +12,7 @@
 	</parent>
 	<artifactId>dlock-spring-boot-starter-jdbc</artifactId>
 	<name>dlock Spring Boot starter for databases</name>
-	<description>Starter for distributed locks in the database of the application</description>
+	<description>Starter for distributed locks in the application's database</description>
 
 	<properties>
 		<module.name>io.dlock.starter.jdbc</module.name>

@@ -13,7 +13,7 @@
 	<artifactId>dlock-coverage</artifactId>
 	<packaging>pom</packaging>
 	<name>dlock coverage</name>
-	<description>Reports the coverage of each module by the tests of all modules</description>
+	<description>Aggregates the test coverage of all modules into one report</description>
 
 	<properties>
 		<maven.install.skip>true</maven.install.skip>

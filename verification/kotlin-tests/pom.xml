@@ -12,7 +12,7 @@
 	</parent>
 	<artifactId>kotlin-tests</artifactId>
 	<name>dlock Kotlin tests</name>
-	<description>Tests dlock with Kotlin coroutines and R2DBC, and compiles the Kotlin examples of the documentation</description>
+	<description>Tests dlock with Kotlin coroutines and R2DBC, and compiles the Kotlin examples in the documentation</description>
 
 	<properties>
 		<maven.install.skip>true</maven.install.skip>

@@ -12,7 +12,7 @@
 	</parent>
 	<artifactId>dlock-system-tests</artifactId>
 	<name>dlock system tests</name>
-	<description>Fault and soak tests, tests of the engine with every store, and the architecture rules</description>
+	<description>Fault and soak tests, engine tests that run against every store, and architecture rules</description>
 
 	<properties>
 		<maven.install.skip>true</maven.install.skip>
