@@ -100,6 +100,22 @@ class NetworkFaultTests {
 		}
 	}
 
+	@Test
+	void forgedNotificationDoesNotEndMinHold() throws Exception {
+		String retained = this.direct.locks().instanceId() + ":0 1";
+		this.redis.cli("SET", "dlock:{orders}", retained, "PX", "60000");
+		String channel = "dlock:grants:" + this.direct.locks().instanceId();
+		Lease lease = this.proxied.lock("reports").acquire();
+		CompletableFuture<Lease> waiting = this.direct.request("reports");
+		this.applications.awaitEvent("direct", EventType.LISTENING, "reports");
+		this.redis.cli("PUBLISH", channel, "0 dlock:{orders}");
+		// The handover follows the forged message on the same channel.
+		lease.close();
+		await(waiting).close();
+		assertThat(this.redis.cli("GET", "dlock:{orders}")).isEqualTo(retained);
+		this.redis.cli("DEL", "dlock:{orders}");
+	}
+
 	/** A notification without the secret only makes the instance query Redis. */
 	@Test
 	void forgedNotificationsHaveNoEffect() throws Exception {

@@ -90,16 +90,35 @@ final class ActiveLocks implements LockStateMachine.Owner {
 	}
 
 	private void addToStateMachine(Waiter waiter) {
-		String key = waiter.definition().key();
-		GrantId sharedId = waiter.definition().isShared() ? this.store.nextGrantId(key) : null;
-		while (!stateMachine(key, sharedId).enqueue(waiter)) {
+		while (!stateMachineFor(waiter.definition()).enqueue(waiter)) {
 			// The state machine became idle and was discarded. Retry with a new one.
 		}
 	}
 
-	/** Passes a notification from the store to the state machine that it concerns. */
+	private LockStateMachine stateMachineFor(LeaseDefinition definition) {
+		String key = definition.key();
+		if (!definition.isShared()) {
+			return stateMachine(key, null);
+		}
+		// Atomic, so that onNotification does not take the new ID for an abandoned one.
+		synchronized (this) {
+			return stateMachine(key, this.store.nextGrantId(key));
+		}
+	}
+
+	/**
+	 * Passes a notification from the store to the state machine that it concerns. One for
+	 * an ID that has not been issued is forged, and releasing that ID could end a
+	 * {@code minHold} or a future lease.
+	 */
 	void onNotification(GrantId id) {
-		LockStateMachine shared = this.stateMachines.get(id);
+		LockStateMachine shared;
+		synchronized (this) {
+			if (!this.store.hasIssued(id)) {
+				return;
+			}
+			shared = this.stateMachines.get(id);
+		}
 		// For a key that is not in use, a new state machine releases the grant.
 		LockStateMachine owner = (shared != null) ? shared : stateMachine(id.key(), null);
 		owner.onNotification(id);

@@ -429,7 +429,8 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 			if (this.request != null && this.request.id().equals(id)) {
 				refresh();
 			}
-			else { // The lock may have been handed over after its waiters left.
+			else if (this.sharedId == null) { // Otherwise the request may be yet to come.
+				// The lock may have been handed over after its waiters left.
 				defer(this.releaseRetrier.prepareRelease(id));
 			}
 		});

@@ -39,6 +39,11 @@ final class StoreClient {
 		return new GrantId(key, this.instanceId, this.grantCounter.incrementAndGet());
 	}
 
+	/** Returns whether {@link #nextGrantId} has returned the given ID. */
+	boolean hasIssued(GrantId id) {
+		return id.counter() >= 1 && id.counter() <= this.grantCounter.get();
+	}
+
 	long maxSeenToken() {
 		return this.maxSeenToken.get();
 	}

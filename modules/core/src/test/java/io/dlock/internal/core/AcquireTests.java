@@ -12,6 +12,7 @@ import io.dlock.LockRegistryClosedException;
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CorruptLockDataException;
+import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore.Metadata;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -188,6 +189,14 @@ class AcquireTests {
 		this.fixture.nextRelease().confirmed();
 		this.fixture.store.listener().changed(request.id());
 		assertThat(this.fixture.nextRelease().id()).isEqualTo(request.id());
+	}
+
+	@ParameterizedTest
+	@ValueSource(longs = { 0, 1 })
+	void notificationForIdThatHasNotBeenIssuedIsIgnored(long counter) {
+		// A release would end a minHold (0), or the next lease if it is retried (1).
+		this.fixture.store.listener().changed(new GrantId("a", this.fixture.registry.instanceId(), counter));
+		assertThat(this.fixture.store.isIdle()).isTrue();
 	}
 
 	// Cancellation

@@ -6,7 +6,6 @@ import java.util.concurrent.CompletableFuture;
 import io.dlock.Lease;
 import io.dlock.LockOptions;
 import io.dlock.LossReason;
-import io.dlock.internal.store.GrantId;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -88,12 +87,15 @@ class SharedGrantTests {
 
 	@Test
 	void notificationForAbandonedMemberReleasesIt() {
+		CompletableFuture<Lease> cancelled = acquirePermit();
+		StubLockStore.Acquire abandoned = this.fixture.nextAcquire();
+		abandoned.queued(Duration.ofSeconds(10));
+		cancelled.cancel(false);
+		this.fixture.nextRelease().confirmed();
 		CompletableFuture<Lease> permit = acquirePermit();
-		StubLockStore.Acquire request = this.fixture.nextAcquire();
-		request.granted(100);
-		GrantId abandoned = new GrantId("a", request.id().instanceId(), request.id().counter() + 1);
-		this.fixture.store.listener().changed(abandoned);
-		assertThat(this.fixture.nextRelease().id()).isEqualTo(abandoned);
+		this.fixture.nextAcquire().granted(100);
+		this.fixture.store.listener().changed(abandoned.id());
+		assertThat(this.fixture.nextRelease().id()).isEqualTo(abandoned.id());
 		assertThat(permit.join().isValid()).isTrue();
 	}
 
