@@ -8,6 +8,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 
+import io.dlock.DistributedLock;
 import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.LockRegistry;
@@ -55,6 +56,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.awaitility.Awaitility.await;
+import static org.mockito.AdditionalAnswers.delegatesTo;
+import static org.mockito.Mockito.mock;
 
 /**
  * Tests for locks on reactive methods, and for {@link ReactiveLocks}.
@@ -309,6 +312,13 @@ class ReactiveLockTests {
 	@Test
 	void callerTransactionKeepsAndReentersLock() {
 		Mono<Boolean> held = this.service.both("a", "b").then(this.service.both("a", "b")).map((ran) -> isHeld("a"));
+		assertThat(this.service.inTransaction(held).block()).isTrue();
+	}
+
+	@Test
+	void callerTransactionKeepsDecoratedLock() {
+		DistributedLock lock = mock(DistributedLock.class, delegatesTo(this.registry.obtain("a")));
+		Mono<Boolean> held = ReactiveLocks.withLock(lock, Duration.ZERO, Mono.just("ran")).map((ran) -> isHeld("a"));
 		assertThat(this.service.inTransaction(held).block()).isTrue();
 	}
 

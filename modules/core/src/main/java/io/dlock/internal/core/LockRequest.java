@@ -22,7 +22,8 @@ public record LockRequest(List<DistributedLock> locks, Duration timeout) impleme
 
 	@Override
 	public boolean untilCommit() {
-		return this.locks.get(0) instanceof DefaultDistributedLock lock && lock.definition().options().untilCommit();
+		// A decorator hides the options of its lock, so the default applies.
+		return !(this.locks.get(0) instanceof DefaultDistributedLock lock) || lock.definition().options().untilCommit();
 	}
 
 	@Override
