@@ -45,12 +45,14 @@ class ManyWaitersTests {
 		List<TestApplicationProcess> processes = List.of(process("one"), process("two"), process("three"));
 		TestApplication holder = this.applications.start("holder", this.redis);
 		Lease lease = holder.lock("orders").acquire();
+		long recordingStart = System.nanoTime();
 		CommandRecorder recorder = this.applications.record(this.redis);
 		List<CompletableFuture<?>> tasks = new ArrayList<>();
 		processes.forEach((process) -> tasks.add(process.start((node) -> contend(node.lock("orders")))));
 		await("all wait").until(() -> this.applications.events(EventType.LISTENING, "orders").size() >= 3 * THREADS);
 		long toWait = scripts(recorder);
-		long from = System.nanoTime();
+		long periodicWhileWaiting = periodicScriptsSince(recordingStart);
+		long releasedAt = System.nanoTime();
 		lease.close();
 		for (CompletableFuture<?> task : tasks) {
 			await(task);
@@ -61,11 +63,9 @@ class ManyWaitersTests {
 		long handovers = handovers();
 		System.out.printf("%d waiters were served with %d scripts for %d handovers%n", 3 * THREADS, toServe, handovers);
 		assertThat(handovers).as("every process gets its turn").isGreaterThan(3);
-		// A process sends one request for all its threads and polls every third of the
-		// TTL.
-		long regular = 3 * (1 + Timing.millisSince(from) / 10_000);
-		assertThat(toWait).isLessThan(30);
-		assertThat(toServe).isLessThan(3 * handovers + regular + 20);
+		// A process sends one request for all its threads.
+		assertThat(toWait).isLessThan(periodicWhileWaiting + 10);
+		assertThat(toServe).isLessThan(3 * handovers + periodicScriptsSince(releasedAt) + 20);
 	}
 
 	@Test
@@ -117,8 +117,17 @@ class ManyWaitersTests {
 		return this.applications.process(name, this.redis, "-Xmx256m");
 	}
 
+	/** Each of the four instances renews or resends its request every 3.3 seconds. */
+	private static long periodicScriptsSince(long startNanos) {
+		return 4 * (1 + Timing.millisSince(startNanos) / 3_300);
+	}
+
+	/** Counts the scripts for the lock, but not those of the startup or of self-tests. */
 	private long scripts(CommandRecorder recorder) {
-		return recorder.commands(this.redis).stream().filter((line) -> line.contains("\"EVAL")).count();
+		return recorder.commands(this.redis)
+			.stream()
+			.filter((line) -> line.contains("\"EVALSHA\"") && line.contains("\"dlock:{orders}\""))
+			.count();
 	}
 
 	/**
