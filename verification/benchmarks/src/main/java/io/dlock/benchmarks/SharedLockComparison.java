@@ -52,6 +52,7 @@ public final class SharedLockComparison {
 			for (Library library : libraries) { // Warms up the JIT compiler.
 				run(Scenario.semaphore(3, 12, 0), library, instances, duration.dividedBy(2));
 				run(Scenario.readWriteLock(4, 2, 0), library, instances, duration.dividedBy(4));
+				run(Scenario.semaphore(20, 1, 0), library, instances, duration);
 			}
 			System.out.println("| Scenario | Library | Callers | Calls per second | Utilisation | Longest wait |");
 			System.out.println("|---|---|---|---|---|---|");
