@@ -8,6 +8,7 @@ import io.dlock.Leadership;
 import io.dlock.Lease;
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.history.HistoryEntry.EventType;
+import io.dlock.testing.PortAllocator;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SentinelSet;
 import io.dlock.testing.TcpProxy;
@@ -73,7 +74,7 @@ class SentinelFaultTests {
 	void failoverIsFollowedDespiteDeadAndHangingSentinels() throws Exception {
 		SentinelSet set = this.applications.sentinels();
 		TcpProxy hanging = this.applications.proxy(set.sentinels().get(0));
-		String dead = "127.0.0.1:" + RedisServer.freePort();
+		String dead = "127.0.0.1:" + PortAllocator.freePort();
 		TestApplication node = this.applications
 			.start("node",
 					TestApplications.storeProperties(set.masterName(), dead, "127.0.0.1:" + hanging.port(),

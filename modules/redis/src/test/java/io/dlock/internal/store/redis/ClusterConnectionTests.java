@@ -9,6 +9,7 @@ import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.RecordingListener;
 import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreClient;
+import io.dlock.testing.PortAllocator;
 import io.dlock.testing.RedisCluster;
 import io.dlock.testing.RedisDocumentation;
 import io.dlock.testing.RedisServer;
@@ -73,7 +74,7 @@ class ClusterConnectionTests {
 	@Test
 	@Tag("slow")
 	void unreachableAnnouncedAddressesAreReported() {
-		String unused = Integer.toString(RedisServer.freePort());
+		String unused = Integer.toString(PortAllocator.freePort());
 		cluster.servers().forEach((server) -> server.cli("CONFIG", "SET", "cluster-announce-port", unused));
 		Awaitility.await()
 			.until(() -> cluster.servers()

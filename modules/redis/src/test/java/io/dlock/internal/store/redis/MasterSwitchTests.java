@@ -16,6 +16,7 @@ import io.dlock.internal.store.RecordingListener;
 import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreClient;
 import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
+import io.dlock.testing.PortAllocator;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
 import io.dlock.testing.TestConnectionFactories;
@@ -256,7 +257,7 @@ class MasterSwitchTests extends RedisTestSupport {
 	@Tag("slow")
 	void gracePeriodWaitsUntilMasterIsNoLongerReadOnly() {
 		StoreClient client = connect("a");
-		this.promoted.cli("REPLICAOF", "127.0.0.1", Integer.toString(RedisServer.freePort()));
+		this.promoted.cli("REPLICAOF", "127.0.0.1", Integer.toString(PortAllocator.freePort()));
 		announceFailover(0, 1, 2);
 		await().during(GracePeriod.LENGTH).until(() -> !this.server.cli("PUBSUB", "CHANNELS").contains("dlock"));
 		assertGracePeriodFollows(() -> this.promoted.cli("REPLICAOF", "NO", "ONE"), client.store());
@@ -444,7 +445,7 @@ class MasterSwitchTests extends RedisTestSupport {
 	/** Sends the lagging sentinel the hello message of another sentinel. */
 	private void announceSentinel(String id, int epoch) {
 		this.lagging.cli("PUBLISH", "__sentinel__:hello", "127.0.0.1,%d,%s,%d,mymaster,127.0.0.1,%d,%d"
-			.formatted(RedisServer.freePort(), id.repeat(40), epoch, this.server.port(), epoch));
+			.formatted(PortAllocator.freePort(), id.repeat(40), epoch, this.server.port(), epoch));
 	}
 
 	private void requireReplicas(int replicas) {

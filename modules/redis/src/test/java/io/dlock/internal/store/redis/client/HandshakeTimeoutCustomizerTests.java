@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
-import io.dlock.testing.RedisServer;
+import io.dlock.testing.PortAllocator;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisURI;
@@ -30,7 +30,7 @@ class HandshakeTimeoutCustomizerTests {
 	void timeoutOfRefusedConnectionLogsNoErrorAfterShutdown(CapturedOutput output) throws Exception {
 		ClientResources resources = ClientResources.builder().nettyCustomizer(new HandshakeTimeoutCustomizer()).build();
 		try {
-			RedisURI uri = RedisURI.create("127.0.0.1", RedisServer.freePort());
+			RedisURI uri = RedisURI.create("127.0.0.1", PortAllocator.freePort());
 			uri.setTimeout(Duration.ofSeconds(1));
 			try (RedisClient client = RedisClient.create(resources, uri)) {
 				assertThatExceptionOfType(RedisConnectionException.class).isThrownBy(client::connect)
