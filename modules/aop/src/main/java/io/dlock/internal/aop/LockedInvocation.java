@@ -156,24 +156,36 @@ public class LockedInvocation {
 	private <T> CompletableFuture<T> finishWhenComplete(CompletableFuture<T> work) {
 		this.asynchronous = true;
 		this.admission.leases().forEach((lease) -> LeaseControl.of(lease).detachFromThread());
-		CompletableFuture<T> result = new CompletableFuture<>();
+		ResultFuture<T> result = new ResultFuture<>(work);
 		this.call.onStop(() -> cancel(work, result));
 		result.whenComplete((value, failure) -> {
 			if (result.isCancelled()) {
 				stop();
 			}
 		});
-		work.whenComplete((value, workFailure) -> {
-			finishAsync((workFailure != null) ? workFailure : this.admission.stopReason()).thenAccept((failure) -> {
-				if (failure == null) {
-					result.complete(value);
-				}
-				else {
-					result.completeExceptionally(failure);
-				}
-			});
+		work.whenComplete((value, failure) -> {
+			if (failure != null && work instanceof ResultFuture<?> nested && nested.failedEarly) {
+				// A nested invocation was stopped, but the work still needs these locks.
+				result.failEarly(failure);
+				result.origin.whenComplete((ignored, ex) -> finishAndComplete(result, value, failure));
+			}
+			else {
+				finishAndComplete(result, value, failure);
+			}
 		});
 		return result;
+	}
+
+	@SuppressWarnings("FutureReturnValueIgnored")
+	private <T> void finishAndComplete(CompletableFuture<T> result, T value, @Nullable Throwable workFailure) {
+		finishAsync((workFailure != null) ? workFailure : this.admission.stopReason()).thenAccept((failure) -> {
+			if (failure == null) {
+				result.complete(value);
+			}
+			else {
+				result.completeExceptionally(failure);
+			}
+		});
 	}
 
 	/**
@@ -182,13 +194,16 @@ public class LockedInvocation {
 	 * running. While a lock is retained, only the caller's future is therefore failed.
 	 * Work that hangs cannot block waiters forever, because a lost lease is not renewed.
 	 */
-	private void cancel(CompletableFuture<?> work, CompletableFuture<?> result) {
+	private void cancel(CompletableFuture<?> work, ResultFuture<?> result) {
 		RuntimeException leaseFailure = this.admission.stopReason();
-		if (overridesCancel(work) || !isAnyLockRetained(lossReason(leaseFailure))) {
+		if (!isAnyLockRetained(lossReason(leaseFailure))) {
 			work.cancel(true);
 		}
+		else if (overridesCancel(result.origin)) {
+			result.origin.cancel(true);
+		}
 		else if (leaseFailure != null) {
-			result.completeExceptionally(leaseFailure);
+			result.failEarly(leaseFailure);
 		}
 	}
 
@@ -307,6 +322,30 @@ public class LockedInvocation {
 		catch (Throwable ex) {
 			logger.error("{} finished, but its observation could not be stopped", this.attribute, ex);
 		}
+	}
+
+	/**
+	 * The future that the caller receives. If a method has both a lock and a permit, the
+	 * caller of the permit's invocation is that of the lock, which has to see through
+	 * this future to tell whether the work can be cancelled and when it has ended.
+	 */
+	private static final class ResultFuture<T> extends CompletableFuture<T> {
+
+		/** The future that the application has created. */
+		private final CompletableFuture<?> origin;
+
+		private volatile boolean failedEarly;
+
+		ResultFuture(CompletableFuture<T> work) {
+			this.origin = (work instanceof ResultFuture<?> nested) ? nested.origin : work;
+		}
+
+		/** Fails the caller although the work is still running. */
+		void failEarly(Throwable failure) {
+			this.failedEarly = true;
+			completeExceptionally(failure);
+		}
+
 	}
 
 }

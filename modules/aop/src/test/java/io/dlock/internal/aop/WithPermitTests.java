@@ -181,6 +181,43 @@ class WithPermitTests {
 	}
 
 	@Test
+	void stoppedPermitKeepsLockUntilFutureCompletes() {
+		CompletableFuture<String> work = new CompletableFuture<>();
+		CompletableFuture<String> result = this.model.lockedFuture(work);
+		this.context.locks.advance(Duration.ofMinutes(5));
+		assertThat(result).failsWithin(TIMEOUT).withThrowableThat().withCauseInstanceOf(LockLostException.class);
+		this.context.locks.advance(Duration.ofMinutes(1));
+		assertThat(this.context.isHeld("order")).isTrue();
+		work.complete("done");
+		await().until(() -> !this.context.isHeld("order") && !this.context.isHeld("model"));
+	}
+
+	@Test
+	void revokedLockCancelsFutureOfMethodThatAlsoHasPermit() {
+		BlockingWork work = new BlockingWork();
+		ResultType.Task task = new ResultType.Task(work);
+		task.start();
+		CompletableFuture<String> result = this.model.lockedFuture(task);
+		work.awaitStart();
+		Operator.revoke(this.locks, "order");
+		work.awaitInterrupt();
+		assertThat(result).failsWithin(TIMEOUT);
+		await().until(() -> !this.context.isHeld("order") && !this.context.isHeld("model"));
+	}
+
+	@Test
+	void cancelOfCallerReachesFutureOfMethodWithLockAndPermit() {
+		BlockingWork work = new BlockingWork();
+		ResultType.Task task = new ResultType.Task(work);
+		task.start();
+		CompletableFuture<String> result = this.model.lockedFuture(task);
+		work.awaitStart();
+		result.cancel(true);
+		work.awaitInterrupt();
+		await().until(() -> !this.context.isHeld("order") && !this.context.isHeld("model"));
+	}
+
+	@Test
 	void timeoutOfPermitFailsCallAndReleasesLock() {
 		this.context.locks.holdElsewhere("model");
 		List<ThrowingCallable> calls = List.of(() -> this.model.locked(() -> "never"),
@@ -283,6 +320,12 @@ class WithPermitTests {
 		@ModelCall
 		@WithLock("order")
 		Mono<String> lockedMono(Mono<String> work) {
+			return work;
+		}
+
+		@ModelCall
+		@WithLock("order")
+		CompletableFuture<String> lockedFuture(CompletableFuture<String> work) {
 			return work;
 		}
 
