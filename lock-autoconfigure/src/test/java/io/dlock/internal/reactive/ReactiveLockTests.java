@@ -415,6 +415,22 @@ class ReactiveLockTests {
 	}
 
 	@Test
+	void permitOfSameMethodDoesNotHideTransactionFromLock() {
+		assertRunsOnAndRollsBack(this.service.transactionalWithPermit(this.work::mono), "a", StaleLockException.class);
+	}
+
+	@Test
+	void newTransactionWithPermitRunsOnInCallerTransaction() {
+		CompletableFuture<String> result = this.service
+			.inTransaction(this.service.transactionalWithPermit(this.work::mono))
+			.toFuture();
+		revokeAndAssertThatWorkRunsOn("a");
+		this.work.finish();
+		assertThatExceptionOfType(RuntimeException.class).isThrownBy(result::join)
+			.withCauseInstanceOf(StaleLockException.class);
+	}
+
+	@Test
 	void transactionalJobRunsOnToItsCommitCheck() {
 		assertRunsOnAndRollsBack(this.service.transactionalJob(this.work.mono()), "a", StaleLockException.class);
 	}
@@ -614,6 +630,13 @@ class ReactiveLockTests {
 		@Transactional
 		<T> Flux<T> transactionalFlux(String key, Supplier<Flux<T>> body) {
 			return body.get();
+		}
+
+		@WithLock("a")
+		@WithPermit(key = "model", permits = "2")
+		@Transactional(propagation = Propagation.REQUIRES_NEW)
+		Mono<String> transactionalWithPermit(Supplier<Mono<String>> work) {
+			return work.get();
 		}
 
 		@WithLock({ "#{#first}", "#{#second}" })

@@ -3,6 +3,7 @@ package io.dlock.internal.reactive;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
@@ -71,6 +72,9 @@ public final class LockedSubscription<T> {
 	/** The transaction that the locked method has begun, if any. */
 	private volatile @Nullable ReactiveTransactionLeases ownTransaction;
 
+	/** Set when the work starts. */
+	private volatile @Nullable LockedWork<T> work;
+
 	private volatile boolean workCancelled;
 
 	private LockedSubscription(FluxSink<T> sink, boolean stream, LockedWork.Factory<T> factory) {
@@ -100,7 +104,7 @@ public final class LockedSubscription<T> {
 	private static <T> Flux<T> of(AdmissionRequest request, Publisher<T> work, boolean stream) {
 		return acquiring(request, stream,
 				(enclosing, admission, subscriberContext) -> new LockedWork<>(admission.createContext(enclosing, null),
-						work, (failure) -> admission.releaseAsync().thenApply((released) -> failure)));
+						null, work, (failure) -> admission.releaseAsync().thenApply((released) -> failure)));
 	}
 
 	/** Returns a publisher that makes the request for each subscription. */
@@ -177,6 +181,7 @@ public final class LockedSubscription<T> {
 			admission.releaseAsync().whenComplete((released, releaseFailure) -> terminate(ex));
 			return;
 		}
+		this.work = work;
 		Admission enclosingLocks = new DefaultLeaseGroup(enclosing.allLeases());
 		admission.onStop(this::onLost);
 		enclosingLocks.onStop(this::onLost);
@@ -208,6 +213,10 @@ public final class LockedSubscription<T> {
 	void onOwnTransactionBegun(ReactiveTransactionLeases begun) {
 		this.ownTransaction = begun;
 		this.ended.thenRun(begun::onOwnerEnded);
+		LockedSubscription<?> enclosing = this.sink.contextView().getOrDefault(LockedSubscription.class, null);
+		if (enclosing != null && Objects.requireNonNull(this.work).isPermitInside(enclosing.work)) {
+			enclosing.onOwnTransactionBegun(begun);
+		}
 	}
 
 	/**

@@ -1,5 +1,6 @@
 package io.dlock.internal.reactive;
 
+import java.lang.reflect.Method;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
@@ -14,12 +15,22 @@ import reactor.util.context.ContextView;
  *
  * @param <T> the element type
  * @param context the locks and the job that the work sees
+ * @param method the annotated method, or {@code null} for a programmatic call
  * @param publisher the work itself
  * @param finish releases the locks of the work, and converts its failure, if any, to the
  * failure for the subscriber
  */
-public record LockedWork<T>(CallContext context, Publisher<T> publisher,
+public record LockedWork<T>(CallContext context, @Nullable Method method, Publisher<T> publisher,
 		Function<@Nullable Throwable, CompletableFuture<@Nullable Throwable>> finish) {
+
+	/**
+	 * Returns whether this work only adds a permit to the locks of the same method, in
+	 * which case both share the method's transaction.
+	 */
+	boolean isPermitInside(@Nullable LockedWork<?> enclosing) {
+		return this.context.leases().leases().isEmpty() && enclosing != null && this.method != null
+				&& this.method.equals(enclosing.method);
+	}
 
 	/** Creates the work once the locks are held. */
 	@FunctionalInterface
