@@ -174,6 +174,11 @@ final class GracefulShutdown {
 		List<HeldLease> inUse = leasesInUse();
 		if (!inUse.isEmpty()) {
 			this.locks.rejectWaiters((waiter) -> rejectIfNewWork(waiter, inUse));
+			// Calls that each hold a lock of their own can still form a long backlog for
+			// a semaphore. They count as nested, but would start work until the very end.
+			if (this.locks.cancelPermitBacklog()) {
+				this.backlogRejected = true;
+			}
 			awaitWorkDuringGracePeriod();
 		}
 	}

@@ -9,8 +9,10 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 
 import io.dlock.DistributedLock;
+import io.dlock.DistributedSemaphore;
 import io.dlock.Lease;
 import io.dlock.LockRegistryClosedException;
+import io.dlock.Permit;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.reactive.ReactiveLocks;
 import org.junit.jupiter.api.AfterEach;
@@ -97,6 +99,46 @@ class GracefulShutdownTests {
 		assertThat(work.isValid()).isTrue();
 		work.close();
 		shutdown.get();
+	}
+
+	/** Each call has its own lock, as with a lock and a permit on the same method. */
+	@Test
+	@Tag("slow")
+	void nestedBacklogOfSemaphoreIsRejected() throws Exception {
+		DistributedSemaphore semaphore = this.registry.obtainSemaphore("model", 1);
+		Permit work = this.worker.submit(() -> semaphore.acquire()).get();
+		CompletableFuture<String> first = callWithLockAndPermit("order:1", semaphore);
+		CompletableFuture<String> second = callWithLockAndPermit("order:2", semaphore);
+		Future<?> shutdown = this.shutdownThread.submit(() -> this.registry.stop(GRACE_PERIOD, TIMEOUT));
+		assertThatExceptionOfType(ExecutionException.class).isThrownBy(second::get)
+			.withCauseInstanceOf(LockRegistryClosedException.class);
+		work.close();
+		assertThat(first.get()).isEqualTo("done");
+		shutdown.get();
+	}
+
+	@Test
+	@Tag("slow")
+	void workInProgressKeepsWaitingBehindRejectedBacklog() throws Exception {
+		DistributedSemaphore semaphore = this.registry.obtainSemaphore("model", 1);
+		Permit work = this.worker.submit(() -> semaphore.acquire()).get();
+		List<CompletableFuture<Permit>> backlog = List.of(semaphore.acquireAsync(), semaphore.acquireAsync());
+		CompletableFuture<String> nested = callWithLockAndPermit("order:1", semaphore);
+		Future<?> shutdown = this.shutdownThread.submit(() -> this.registry.stop(GRACE_PERIOD, TIMEOUT));
+		await().until(() -> backlog.stream().allMatch(CompletableFuture::isCompletedExceptionally));
+		await().during(Duration.ofMillis(100)).until(() -> !nested.isDone());
+		work.close();
+		assertThat(nested.get()).isEqualTo("done");
+		shutdown.get();
+	}
+
+	private CompletableFuture<String> callWithLockAndPermit(String key, DistributedSemaphore semaphore) {
+		long waiters = this.registry.countPermitWaiters(null);
+		Mono<String> limited = ReactiveLocks.withPermit(semaphore, Duration.ofHours(1), Mono.just("done"));
+		CompletableFuture<String> result = ReactiveLocks.withLock(this.registry.obtain(key), TIMEOUT, limited)
+			.toFuture();
+		await().until(() -> this.registry.countPermitWaiters(null) > waiters);
+		return result;
 	}
 
 	/** A destruction callback may hand its work to another thread. */
