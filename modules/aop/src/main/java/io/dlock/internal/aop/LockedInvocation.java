@@ -156,7 +156,9 @@ public class LockedInvocation {
 	private <T> CompletableFuture<T> finishWhenComplete(CompletableFuture<T> work) {
 		this.asynchronous = true;
 		this.admission.leases().forEach((lease) -> LeaseControl.of(lease).detachFromThread());
-		ResultFuture<T> result = new ResultFuture<>(work);
+		ResultFuture<?> permitResult = asResultOfOwnPermit(work);
+		ResultFuture<T> result = new ResultFuture<>(this.attribute,
+				(permitResult != null) ? permitResult.origin : work);
 		this.call.onStop(() -> cancel(work, result));
 		result.whenComplete((value, failure) -> {
 			if (result.isCancelled()) {
@@ -164,8 +166,8 @@ public class LockedInvocation {
 			}
 		});
 		work.whenComplete((value, failure) -> {
-			if (failure != null && work instanceof ResultFuture<?> nested && nested.failedEarly) {
-				// A nested invocation was stopped, but the work still needs these locks.
+			if (failure != null && permitResult != null && permitResult.failedEarly) {
+				// The permit was stopped, but the work still needs these locks.
 				result.failEarly(failure);
 				result.origin.whenComplete((ignored, ex) -> finishAndComplete(result, value, failure));
 			}
@@ -174,6 +176,12 @@ public class LockedInvocation {
 			}
 		});
 		return result;
+	}
+
+	/** Returns the future if it comes from a permit on the same method. */
+	private @Nullable ResultFuture<?> asResultOfOwnPermit(CompletableFuture<?> future) {
+		return (future instanceof ResultFuture<?> nested && nested.attribute.isPermit()
+				&& nested.attribute.method().equals(this.attribute.method())) ? nested : null;
 	}
 
 	@SuppressWarnings("FutureReturnValueIgnored")
@@ -331,13 +339,16 @@ public class LockedInvocation {
 	 */
 	private static final class ResultFuture<T> extends CompletableFuture<T> {
 
-		/** The future that the application has created. */
+		private final LockAttribute attribute;
+
+		/** The future that the method itself has returned. */
 		private final CompletableFuture<?> origin;
 
 		private volatile boolean failedEarly;
 
-		ResultFuture(CompletableFuture<T> work) {
-			this.origin = (work instanceof ResultFuture<?> nested) ? nested.origin : work;
+		ResultFuture(LockAttribute attribute, CompletableFuture<?> origin) {
+			this.attribute = attribute;
+			this.origin = origin;
 		}
 
 		/** Fails the caller although the work is still running. */

@@ -193,6 +193,14 @@ class WithPermitTests {
 	}
 
 	@Test
+	void stoppedPermitOfAnotherMethodEndsCallThatReturnsItsFuture() {
+		CompletableFuture<String> result = this.model.withoutPermit(() -> this.model.given(new CompletableFuture<>()));
+		this.context.locks.advance(Duration.ofMinutes(5));
+		assertThat(result).failsWithin(TIMEOUT);
+		assertThat(this.context.isHeld("order")).isFalse();
+	}
+
+	@Test
 	void revokedLockCancelsFutureOfMethodThatAlsoHasPermit() {
 		BlockingWork work = new BlockingWork();
 		ResultType.Task task = new ResultType.Task(work);
@@ -327,6 +335,16 @@ class WithPermitTests {
 		@WithLock("order")
 		CompletableFuture<String> lockedFuture(CompletableFuture<String> work) {
 			return work;
+		}
+
+		@ModelCall
+		CompletableFuture<String> given(CompletableFuture<String> work) {
+			return work;
+		}
+
+		@WithLock("order")
+		CompletableFuture<String> withoutPermit(Supplier<CompletableFuture<String>> work) {
+			return work.get();
 		}
 
 		@WithLock

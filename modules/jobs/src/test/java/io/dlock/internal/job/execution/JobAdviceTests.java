@@ -1,6 +1,8 @@
 package io.dlock.internal.job.execution;
 
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 import io.dlock.Lease;
@@ -11,6 +13,7 @@ import io.dlock.annotation.WithPermit;
 import io.dlock.context.CurrentJob;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.aop.AdviceOrderTests;
+import io.dlock.internal.aop.AopTestContext;
 import io.dlock.internal.job.JobTestContext;
 import io.dlock.reactive.ReactiveLocks;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -27,6 +30,7 @@ import org.springframework.security.core.context.SecurityContextHolder;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatNoException;
+import static org.awaitility.Awaitility.await;
 
 /**
  * Tests for jobs in combination with read locks, permits and method security.
@@ -59,6 +63,17 @@ class JobAdviceTests {
 		assertThat(jobs.withPermit(() -> CurrentJob.attempt() + CurrentLock.lease().key())).isEqualTo("1job");
 		assertThat(jobs.reactiveWithPermit(ReactiveLocks.fromCallable(() -> "attempt " + CurrentJob.attempt())).block())
 			.isEqualTo("attempt 1");
+	}
+
+	@Test
+	void stoppedPermitKeepsLockOfJobUntilFutureCompletes() {
+		CompletableFuture<String> work = new CompletableFuture<>();
+		CompletableFuture<String> result = this.context.start(Jobs.class).futureWithPermit(work);
+		this.context.locks.advance(Duration.ofMinutes(5));
+		assertThat(result).failsWithin(AopTestContext.TIMEOUT);
+		assertThat(this.context.isHeld("job")).isTrue();
+		work.complete("done");
+		await().until(() -> !this.context.isHeld("job"));
 	}
 
 	@Test
@@ -103,6 +118,12 @@ class JobAdviceTests {
 		@SingletonJob(key = "job")
 		String withPermit(Supplier<String> work) {
 			return work.get();
+		}
+
+		@WithPermit(key = "model", permits = "2", maxHold = "5m")
+		@SingletonJob(key = "job")
+		CompletableFuture<String> futureWithPermit(CompletableFuture<String> work) {
+			return work;
 		}
 
 		@WithPermit(key = "model", permits = "2")
