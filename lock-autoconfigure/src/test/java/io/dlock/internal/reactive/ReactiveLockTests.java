@@ -165,6 +165,18 @@ class ReactiveLockTests {
 	}
 
 	@Test
+	void cancelWhileWaitingForPermitOfSameMethodEndsWaitAndReleasesLock() {
+		Lease holder = this.registry.obtain("model").tryAcquire().orElseThrow();
+		Disposable waiter = this.service.transactionalWithPermit(this.work::mono).subscribe();
+		await().until(() -> isHeld("a") && awaitedLocks() == 1);
+		waiter.dispose();
+		await().until(() -> !isHeld("a") && awaitedLocks() == 0);
+		holder.close();
+		this.service.transactionalWithPermit(Mono::empty).block();
+		assertThat(this.work.started).isFalse();
+	}
+
+	@Test
 	void cancelOfStartedMonoLetsWorkFinishUnderLock() {
 		start(this.service.mono("a", this.work::mono)).dispose();
 		assertThat(this.work.cancelled).isFalse();

@@ -6,7 +6,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 
+import io.dlock.LockRegistry;
+import io.dlock.Permit;
 import io.dlock.annotation.SingletonJob;
+import io.dlock.annotation.WithPermit;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.context.CurrentJob;
 import io.dlock.internal.core.DefaultLockRegistry;
@@ -36,6 +39,7 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProcessor;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -138,6 +142,18 @@ class ReactiveJobTests {
 	}
 
 	@Test
+	void executionKeepsWaitingForPermitWhenSpringCancelsItsSubscription() {
+		start(JobWithPermit.class);
+		DefaultLockRegistry registry = this.context.getBean(InMemoryLocks.class).registry();
+		await().until(() -> registry.describe(10).awaited().stream().anyMatch((lock) -> lock.key().equals("model")));
+		this.context.getBean(ScheduledAnnotationBeanPostProcessor.class).destroy();
+		this.context.getBean(JobWithPermit.class).releasePermit();
+		this.work.result.complete(null);
+		awaitLatest(State.SUCCEEDED);
+		assertThat(this.work.attempts).hasSize(1);
+	}
+
+	@Test
 	@ExtendWith(OutputCaptureExtension.class)
 	void beansOfSameClassRunAndAreReported(CapturedOutput output) {
 		start(TwoBeans.class);
@@ -230,6 +246,28 @@ class ReactiveJobTests {
 		@Scheduled(cron = "0 0 0 1 1 *", zone = "UTC")
 		Flux<Void> run() {
 			return this.work.untilFinished().flux();
+		}
+
+	}
+
+	static class JobWithPermit extends Job {
+
+		private Permit taken;
+
+		@Autowired
+		void takePermit(LockRegistry locks) {
+			this.taken = locks.obtainSemaphore("model", 1).tryAcquire().orElseThrow();
+		}
+
+		void releasePermit() {
+			this.taken.close();
+		}
+
+		@SingletonJob("job")
+		@WithPermit(key = "model", permits = "1")
+		@Scheduled(fixedRateString = "1h")
+		Mono<Void> run() {
+			return this.work.untilFinished();
 		}
 
 	}

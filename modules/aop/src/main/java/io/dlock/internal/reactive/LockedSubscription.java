@@ -1,9 +1,9 @@
 package io.dlock.internal.reactive;
 
+import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
@@ -72,8 +72,16 @@ public final class LockedSubscription<T> {
 	/** The transaction that the locked method has begun, if any. */
 	private volatile @Nullable ReactiveTransactionLeases ownTransaction;
 
-	/** Set when the work starts. */
-	private volatile @Nullable LockedWork<T> work;
+	/** The annotated method, once the work has started. */
+	private volatile @Nullable Method method;
+
+	/** For the permit of a method that also has a lock, the subscription of that lock. */
+	private volatile @Nullable LockedSubscription<?> lockOfSameMethod;
+
+	/**
+	 * Whether the work is a scheduled execution, which runs even without a subscriber.
+	 */
+	private volatile boolean scheduled;
 
 	private volatile boolean workCancelled;
 
@@ -112,13 +120,30 @@ public final class LockedSubscription<T> {
 		return Flux.create((sink) -> new LockedSubscription<>(sink, stream, factory).acquire(request));
 	}
 
+	/** Like {@link #acquiring}, for the permit of a method that may also have a lock. */
+	static <T> Flux<T> acquiringPermit(Method method, AdmissionRequest request, boolean stream,
+			LockedWork.Factory<T> factory) {
+		return Flux.create((sink) -> {
+			LockedSubscription<T> subscription = new LockedSubscription<>(sink, stream, factory);
+			LockedSubscription<?> enclosing = sink.contextView().getOrDefault(LockedSubscription.class, null);
+			// A method that has only a permit can still call itself through its proxy.
+			boolean hasLock = subscription.caller != null && !subscription.caller.leases().leases().isEmpty();
+			if (hasLock && enclosing != null && method.equals(enclosing.method)) {
+				subscription.lockOfSameMethod = enclosing;
+			}
+			subscription.acquire(request);
+		});
+	}
+
 	/**
-	 * Returns a publisher for one subscription, which takes over the given leases.
+	 * Returns a publisher for one subscription to a scheduled execution, which takes over
+	 * the given leases.
 	 * @param starter starts the work on the subscribing thread
 	 */
 	public static <T> Flux<T> holding(Admission admission, Executor starter, LockedWork.Factory<T> factory) {
 		return Flux.create((sink) -> {
 			LockedSubscription<T> subscription = new LockedSubscription<>(sink, false, factory);
+			subscription.scheduled = true;
 			starter.execute(() -> subscription.start(admission, subscription.retainEnclosing()));
 		});
 	}
@@ -126,6 +151,15 @@ public final class LockedSubscription<T> {
 	private void acquire(AdmissionRequest request) {
 		CompletableFuture<Admission> acquisition = request.acquireAsync(heldLeases(request.keys()));
 		this.cancelled.thenRun(() -> acquisition.cancel(false));
+		LockedSubscription<?> lock = this.lockOfSameMethod;
+		if (lock != null && !lock.scheduled) {
+			// The lock would mistake this wait for started work, and let it finish.
+			lock.cancelled.thenRun(() -> {
+				if (!acquisition.isDone()) {
+					lock.cancelWork();
+				}
+			});
+		}
 		acquisition.whenComplete((admission, failure) -> {
 			if (failure != null) {
 				terminate(failure);
@@ -181,7 +215,7 @@ public final class LockedSubscription<T> {
 			admission.releaseAsync().whenComplete((released, releaseFailure) -> terminate(ex));
 			return;
 		}
-		this.work = work;
+		this.method = work.method();
 		Admission enclosingLocks = new DefaultLeaseGroup(enclosing.allLeases());
 		admission.onStop(this::onLost);
 		enclosingLocks.onStop(this::onLost);
@@ -213,9 +247,9 @@ public final class LockedSubscription<T> {
 	void onOwnTransactionBegun(ReactiveTransactionLeases begun) {
 		this.ownTransaction = begun;
 		this.ended.thenRun(begun::onOwnerEnded);
-		LockedSubscription<?> enclosing = this.sink.contextView().getOrDefault(LockedSubscription.class, null);
-		if (enclosing != null && Objects.requireNonNull(this.work).isPermitInside(enclosing.work)) {
-			enclosing.onOwnTransactionBegun(begun);
+		LockedSubscription<?> lock = this.lockOfSameMethod;
+		if (lock != null) {
+			lock.onOwnTransactionBegun(begun);
 		}
 	}
 

@@ -23,15 +23,6 @@ import reactor.util.context.ContextView;
 public record LockedWork<T>(CallContext context, @Nullable Method method, Publisher<T> publisher,
 		Function<@Nullable Throwable, CompletableFuture<@Nullable Throwable>> finish) {
 
-	/**
-	 * Returns whether this work only adds a permit to the locks of the same method, in
-	 * which case both share the method's transaction.
-	 */
-	boolean isPermitInside(@Nullable LockedWork<?> enclosing) {
-		return this.context.leases().leases().isEmpty() && enclosing != null && this.method != null
-				&& this.method.equals(enclosing.method);
-	}
-
 	/** Creates the work once the locks are held. */
 	@FunctionalInterface
 	public interface Factory<T> {
