@@ -59,6 +59,9 @@ public class LockedInvocation {
 	/** Whether the method has returned a future, whose work may still be running. */
 	private volatile boolean asynchronous;
 
+	/** The future for the caller, if the method has returned one. */
+	private volatile @Nullable ResultFuture<?> resultFuture;
+
 	/**
 	 * Creates an invocation.
 	 * @param context the context that the admission has created for this call
@@ -79,6 +82,11 @@ public class LockedInvocation {
 			LeaseControl.of(lease).displayOwnerAs(attribute.toString());
 		}
 		admission.onStop((lease) -> call.stop());
+	}
+
+	/** Returns the settings of the method. */
+	public LockAttribute attribute() {
+		return this.attribute;
 	}
 
 	/** Returns the context that the method sees. */
@@ -117,6 +125,12 @@ public class LockedInvocation {
 		}
 		if (!this.asynchronous) {
 			finish(failure);
+		}
+		ResultFuture<?> pending = this.resultFuture;
+		if (failure != null && pending != null && this.attribute.isPermit() && !pending.origin.isDone()) {
+			// An exception would hide the running work from the method's lock.
+			pending.failEarly(failure);
+			return pending;
 		}
 		return (failure != null) ? recover(failure) : result;
 	}
@@ -175,6 +189,7 @@ public class LockedInvocation {
 				finishAndComplete(result, value, failure);
 			}
 		});
+		this.resultFuture = result;
 		return result;
 	}
 
@@ -334,8 +349,8 @@ public class LockedInvocation {
 
 	/**
 	 * The future that the caller receives. If a method has both a lock and a permit, the
-	 * caller of the permit's invocation is that of the lock, which has to see through
-	 * this future to tell whether the work can be cancelled and when it has ended.
+	 * lock's invocation receives this future from the permit's. It uses the original
+	 * future to determine whether the work can be cancelled and when it has ended.
 	 */
 	private static final class ResultFuture<T> extends CompletableFuture<T> {
 

@@ -10,6 +10,8 @@ import java.util.concurrent.Executor;
 import io.dlock.DistributedLock;
 import io.dlock.DistributedSemaphore;
 import io.dlock.Lease;
+import io.dlock.internal.aop.AdmissionAttribute;
+import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.AdmissionRequest;
 import io.dlock.internal.core.CallContext;
@@ -72,16 +74,11 @@ public final class LockedSubscription<T> {
 	/** The transaction that the locked method has begun, if any. */
 	private volatile @Nullable ReactiveTransactionLeases ownTransaction;
 
-	/** The annotated method, once the work has started. */
-	private volatile @Nullable Method method;
+	/** The settings of the annotated method, once the work has started. */
+	private volatile @Nullable LockAttribute attribute;
 
 	/** For the permit of a method that also has a lock, the subscription of that lock. */
 	private volatile @Nullable LockedSubscription<?> lockOfSameMethod;
-
-	/**
-	 * Whether the work is a scheduled execution, which runs even without a subscriber.
-	 */
-	private volatile boolean scheduled;
 
 	private volatile boolean workCancelled;
 
@@ -126,9 +123,8 @@ public final class LockedSubscription<T> {
 		return Flux.create((sink) -> {
 			LockedSubscription<T> subscription = new LockedSubscription<>(sink, stream, factory);
 			LockedSubscription<?> enclosing = sink.contextView().getOrDefault(LockedSubscription.class, null);
-			// A method that has only a permit can still call itself through its proxy.
-			boolean hasLock = subscription.caller != null && !subscription.caller.leases().leases().isEmpty();
-			if (hasLock && enclosing != null && method.equals(enclosing.method)) {
+			LockAttribute outer = (enclosing != null) ? enclosing.attribute : null;
+			if (outer != null && !outer.isPermit() && outer.method().equals(method)) {
 				subscription.lockOfSameMethod = enclosing;
 			}
 			subscription.acquire(request);
@@ -136,14 +132,12 @@ public final class LockedSubscription<T> {
 	}
 
 	/**
-	 * Returns a publisher for one subscription to a scheduled execution, which takes over
-	 * the given leases.
+	 * Returns a publisher for one subscription, which takes over the given leases.
 	 * @param starter starts the work on the subscribing thread
 	 */
 	public static <T> Flux<T> holding(Admission admission, Executor starter, LockedWork.Factory<T> factory) {
 		return Flux.create((sink) -> {
 			LockedSubscription<T> subscription = new LockedSubscription<>(sink, false, factory);
-			subscription.scheduled = true;
 			starter.execute(() -> subscription.start(admission, subscription.retainEnclosing()));
 		});
 	}
@@ -152,8 +146,9 @@ public final class LockedSubscription<T> {
 		CompletableFuture<Admission> acquisition = request.acquireAsync(heldLeases(request.keys()));
 		this.cancelled.thenRun(() -> acquisition.cancel(false));
 		LockedSubscription<?> lock = this.lockOfSameMethod;
-		if (lock != null && !lock.scheduled) {
-			// The lock would mistake this wait for started work, and let it finish.
+		if (lock != null && lock.attribute instanceof AdmissionAttribute) {
+			// The lock would mistake this wait for started work, and let it finish. A job
+			// keeps waiting, because it would otherwise succeed without having run.
 			lock.cancelled.thenRun(() -> {
 				if (!acquisition.isDone()) {
 					lock.cancelWork();
@@ -215,7 +210,7 @@ public final class LockedSubscription<T> {
 			admission.releaseAsync().whenComplete((released, releaseFailure) -> terminate(ex));
 			return;
 		}
-		this.method = work.method();
+		this.attribute = work.attribute();
 		Admission enclosingLocks = new DefaultLeaseGroup(enclosing.allLeases());
 		admission.onStop(this::onLost);
 		enclosingLocks.onStop(this::onLost);

@@ -25,7 +25,7 @@ public final class ReactorAdvice implements ReactiveAdvice {
 		return call.toReturnValue(Flux.defer(() -> {
 			AdmissionRequest request = interceptor.createRequest(attribute, invocation);
 			return attribute.isPermit()
-					? LockedSubscription.acquiringPermit(invocation.getMethod(), request, call.isStream(), factory)
+					? LockedSubscription.acquiringPermit(attribute.method(), request, call.isStream(), factory)
 					: LockedSubscription.acquiring(request, call.isStream(), factory);
 		}));
 	}

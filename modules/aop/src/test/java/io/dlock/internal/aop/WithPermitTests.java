@@ -12,6 +12,7 @@ import java.util.stream.Stream;
 
 import io.dlock.DistributedSemaphore;
 import io.dlock.LeaseDescription;
+import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.LockOptions;
 import io.dlock.LockRegistry;
@@ -30,8 +31,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
+
+import org.springframework.aop.support.AopUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -193,6 +197,45 @@ class WithPermitTests {
 	}
 
 	@Test
+	void permitThatIsStoppedBeforeMethodReturnsKeepsLockUntilFutureCompletes() {
+		CompletableFuture<String> work = new CompletableFuture<>();
+		Throwable failure = catchThrowable(() -> this.model.lockedFutureOf(() -> {
+			this.context.locks.advance(Duration.ofMinutes(5));
+			return work;
+		}).join());
+		assertThat(this.context.isHeld("order")).isTrue();
+		assertThat(failure).hasCauseInstanceOf(LockLostException.class);
+		work.complete("done");
+		await().until(() -> !this.context.isHeld("order") && !this.context.isHeld("model"));
+	}
+
+	@Test
+	void permitOfAnotherImplementationDoesNotLetCancelStopStartedWork() {
+		AopTestContext other = new AopTestContext();
+		try {
+			other.beans.registerBean("limited", LimitedHandler.class);
+			other.beans.registerBean("locked", LockedHandler.class);
+			other.beans.refresh();
+			Handler locked = other.beans.getBean("locked", Handler.class);
+			Handler limited = other.beans.getBean("limited", Handler.class);
+			assertThat(AopUtils.isJdkDynamicProxy(locked)).isTrue();
+			Lease holder = other.locks.registry().obtain("model").tryAcquire().orElseThrow();
+			AtomicBoolean cancelled = new AtomicBoolean();
+			Disposable subscriber = locked.handle(limited.handle(Mono.empty()).doOnCancel(() -> cancelled.set(true)))
+				.subscribe();
+			await().until(() -> other.log().contains("listening model"));
+			subscriber.dispose();
+			assertThat(cancelled).isFalse();
+			assertThat(other.isHeld("order")).isTrue();
+			holder.close();
+			await().until(() -> !other.isHeld("order"));
+		}
+		finally {
+			other.close();
+		}
+	}
+
+	@Test
 	void stoppedPermitOfAnotherMethodEndsCallThatReturnsItsFuture() {
 		CompletableFuture<String> result = this.model.withoutPermit(() -> this.model.given(new CompletableFuture<>()));
 		this.context.locks.advance(Duration.ofMinutes(5));
@@ -300,6 +343,32 @@ class WithPermitTests {
 
 	}
 
+	interface Handler {
+
+		Mono<String> handle(Mono<String> work);
+
+	}
+
+	static class LockedHandler implements Handler {
+
+		@Override
+		@WithLock("order")
+		public Mono<String> handle(Mono<String> work) {
+			return work;
+		}
+
+	}
+
+	static class LimitedHandler implements Handler {
+
+		@Override
+		@WithPermit(key = "model", permits = "2", waitTimeout = "1h")
+		public Mono<String> handle(Mono<String> work) {
+			return work;
+		}
+
+	}
+
 	static class Model {
 
 		@ModelCall
@@ -335,6 +404,12 @@ class WithPermitTests {
 		@WithLock("order")
 		CompletableFuture<String> lockedFuture(CompletableFuture<String> work) {
 			return work;
+		}
+
+		@ModelCall
+		@WithLock("order")
+		CompletableFuture<String> lockedFutureOf(Supplier<CompletableFuture<String>> work) {
+			return work.get();
 		}
 
 		@ModelCall

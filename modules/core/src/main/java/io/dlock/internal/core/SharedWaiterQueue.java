@@ -136,7 +136,7 @@ final class SharedWaiterQueue implements Waiter.Queue {
 	}
 
 	/**
-	 * Fails the waiters for permits that have not been admitted. Readers are spared,
+	 * Fails the waiters for permits that have not been admitted. Readers keep waiting,
 	 * because they can all run at once.
 	 * @return whether there were any
 	 */

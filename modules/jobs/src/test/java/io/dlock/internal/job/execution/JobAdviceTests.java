@@ -21,6 +21,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
 
 import org.springframework.security.access.AccessDeniedException;
@@ -77,6 +78,19 @@ class JobAdviceTests {
 	}
 
 	@Test
+	void directCallKeepsWaitingForPermitAfterCancel() {
+		Jobs jobs = this.context.start(Jobs.class);
+		Lease holder = this.locks.obtain("model").tryAcquire().orElseThrow();
+		Disposable subscriber = jobs.waitingForPermit(Mono.fromRunnable(() -> this.context.log().add("ran")))
+			.subscribe();
+		await().until(() -> this.context.log().contains("listening model"));
+		subscriber.dispose();
+		assertThat(this.context.isHeld("job")).isTrue();
+		holder.close();
+		await().until(() -> this.context.log().contains("ran") && !this.context.isHeld("job"));
+	}
+
+	@Test
 	void timeoutOfPermitFailsJobAndReleasesLock() {
 		Jobs jobs = this.context.start(Jobs.class);
 		this.context.locks.holdElsewhere("model");
@@ -118,6 +132,12 @@ class JobAdviceTests {
 		@SingletonJob(key = "job")
 		String withPermit(Supplier<String> work) {
 			return work.get();
+		}
+
+		@WithPermit(key = "model", permits = "2", waitTimeout = "1h")
+		@SingletonJob(key = "job")
+		Mono<String> waitingForPermit(Mono<String> work) {
+			return work;
 		}
 
 		@WithPermit(key = "model", permits = "2", maxHold = "5m")
