@@ -114,6 +114,7 @@ public class LockedInvocation {
 	}
 
 	/** Invokes the method, and releases the locks when its work has completed. */
+	@SuppressWarnings("FutureReturnValueIgnored") // The caller receives the future.
 	public @Nullable Object invoke(MethodInvocation invocation) throws Throwable {
 		Object result = null;
 		Throwable failure = null;
