@@ -39,7 +39,7 @@ public abstract class LockEvent extends ApplicationEvent {
 	/** The feature for which the lock is used. */
 	private final LockKind kind;
 
-	/** The ID of the publishing instance, retained because the source is transient. */
+	/** The ID of the publishing instance, kept because the source is transient. */
 	private final String instanceId;
 
 	LockEvent(LockRegistry source, String key, LockKind kind) {

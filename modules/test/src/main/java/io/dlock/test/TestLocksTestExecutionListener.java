@@ -8,7 +8,7 @@ import org.springframework.test.context.support.AbstractTestExecutionListener;
 
 /**
  * Resets the {@link TestLocks} bean after each test method. With any store, it also
- * prevents the transaction of a {@code @Transactional} test from retaining locks: that
+ * prevents the transaction of a {@code @Transactional} test from keeping locks: that
  * transaction spans the whole test, so other threads could never acquire them.
  */
 class TestLocksTestExecutionListener extends AbstractTestExecutionListener {

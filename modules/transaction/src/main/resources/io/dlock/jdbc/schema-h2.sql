@@ -12,7 +12,7 @@ CREATE TABLE IF NOT EXISTS dlock_locks (
     revoked      BOOLEAN DEFAULT FALSE NOT NULL, -- Whether the holder must give up the lock
     wait_queue   VARCHAR,                        -- Opaque: the waiters and shared holders
     job_state    VARCHAR,                        -- Opaque: the state of jobs and workers
-    retain_until TIMESTAMP(6) WITH TIME ZONE,    -- Time after which dlock deletes the row
+    delete_after TIMESTAMP(6) WITH TIME ZONE,    -- Time after which dlock deletes the row
     version      BIGINT NOT NULL,                -- For optimistic locking; every update must increase it
     PRIMARY KEY (id)
 );

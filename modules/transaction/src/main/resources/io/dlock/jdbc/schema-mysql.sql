@@ -13,7 +13,7 @@ CREATE TABLE IF NOT EXISTS dlock_locks (
     revoked      BOOLEAN DEFAULT FALSE NOT NULL, -- Whether the holder must give up the lock
     wait_queue   MEDIUMTEXT,                     -- Opaque: the waiters and shared holders
     job_state    MEDIUMTEXT,                     -- Opaque: the state of jobs and workers
-    retain_until DATETIME(6),                    -- Time after which dlock deletes the row
+    delete_after DATETIME(6),                    -- Time after which dlock deletes the row
     version      BIGINT NOT NULL,                -- For optimistic locking; every update must increase it
     PRIMARY KEY (id),
     -- Without this index, a manual update by name would lock every row.

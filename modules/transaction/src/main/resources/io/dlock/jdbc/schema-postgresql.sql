@@ -12,7 +12,7 @@ CREATE TABLE IF NOT EXISTS dlock_locks (
     revoked      BOOLEAN DEFAULT FALSE NOT NULL, -- Whether the holder must give up the lock
     wait_queue   TEXT,                           -- Opaque: the waiters and shared holders
     job_state    TEXT,                           -- Opaque: the state of jobs and workers
-    retain_until TIMESTAMP WITH TIME ZONE,       -- Time after which dlock deletes the row
+    delete_after TIMESTAMP WITH TIME ZONE,       -- Time after which dlock deletes the row
     version      BIGINT NOT NULL,                -- For optimistic locking; every update must increase it
     PRIMARY KEY (id)
 );

@@ -215,12 +215,12 @@ public class LockedInvocation {
 	/**
 	 * Cancels the work if that is safe. Cancelling a plain {@code CompletableFuture} only
 	 * makes the work appear finished, which would hand the lock over while it is still
-	 * running. While a lock is retained, only the caller's future is therefore failed.
+	 * running. While a lock is reserved, only the caller's future is therefore failed.
 	 * Work that hangs cannot block waiters forever, because a lost lease is not renewed.
 	 */
 	private void cancel(CompletableFuture<?> work, ResultFuture<?> result) {
 		RuntimeException leaseFailure = this.admission.stopReason();
-		if (!isAnyLockRetained(lossReason(leaseFailure))) {
+		if (!isAnyLockReserved(lossReason(leaseFailure))) {
 			work.cancel(true);
 		}
 		else if (overridesCancel(result.origin)) {
@@ -241,7 +241,7 @@ public class LockedInvocation {
 	}
 
 	/** Whether the store still reserves a lock until the work completes or it expires. */
-	private boolean isAnyLockRetained(@Nullable LossReason reason) {
+	private boolean isAnyLockReserved(@Nullable LossReason reason) {
 		if (reason == LossReason.SHUTDOWN || reason == LossReason.REVOKED || reason == LossReason.MAX_HOLD_EXCEEDED) {
 			return true;
 		}

@@ -18,7 +18,7 @@ import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.DefaultSemaphore;
 import io.dlock.internal.core.LockRequest;
-import io.dlock.internal.core.RetainedLeases;
+import io.dlock.internal.core.PinnedLeases;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.reactivestreams.Subscription;
@@ -138,7 +138,7 @@ public final class LockedSubscription<T> {
 	public static <T> Flux<T> holding(Admission admission, Executor starter, LockedWork.Factory<T> factory) {
 		return Flux.create((sink) -> {
 			LockedSubscription<T> subscription = new LockedSubscription<>(sink, false, factory);
-			starter.execute(() -> subscription.start(admission, subscription.retainEnclosing()));
+			starter.execute(() -> subscription.start(admission, subscription.pinEnclosing()));
 		});
 	}
 
@@ -160,9 +160,9 @@ public final class LockedSubscription<T> {
 				terminate(failure);
 				return;
 			}
-			// Retain the enclosing locks before the check, because an enclosing stream
+			// Pin the enclosing locks before the check, because an enclosing stream
 			// cancels this subscription and then releases them.
-			CallContext enclosing = retainEnclosing();
+			CallContext enclosing = pinEnclosing();
 			if (this.cancelled.isDone()) {
 				enclosing.release();
 				admission.releaseAsync();
@@ -192,9 +192,9 @@ public final class LockedSubscription<T> {
 	}
 
 	/** The caller's leases must stay held even if this work outlives the caller. */
-	private CallContext retainEnclosing() {
+	private CallContext pinEnclosing() {
 		if (this.caller != null) {
-			return this.caller.retain();
+			return this.caller.pin();
 		}
 		return DefaultLeaseGroup.EMPTY.createContext(null,
 				(this.blockingCaller != null) ? this.blockingCaller.job() : null);
@@ -258,7 +258,7 @@ public final class LockedSubscription<T> {
 		ReactiveTransactionLeases holder = (this.ownTransaction != null) ? this.ownTransaction : this.transaction;
 		Lease held = (holder != null) ? holder.leaseOf(lost.key()) : null;
 		if (held != null) {
-			RetainedLeases.whenReservationEnds(held, this::cancelWork);
+			PinnedLeases.whenReservationEnds(held, this::cancelWork);
 		}
 		else {
 			cancelWork();

@@ -12,7 +12,7 @@ import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLeaseGroup;
-import io.dlock.internal.core.RetainedLeases;
+import io.dlock.internal.core.PinnedLeases;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.ContextView;
@@ -81,7 +81,7 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 	synchronized void hold(List<Lease> leases) {
 		for (Lease lease : leases) {
 			if (!this.completed && !this.leasesByKey.containsKey(lease.key())) {
-				RetainedLeases.retain(List.of(lease)).leases().forEach((own) -> this.leasesByKey.put(own.key(), own));
+				PinnedLeases.pin(List.of(lease)).leases().forEach((own) -> this.leasesByKey.put(own.key(), own));
 			}
 		}
 	}
@@ -110,7 +110,7 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 		if (!this.wasSuspended) {
 			this.wasSuspended = true;
 			Collection<Lease> leases = this.leasesByKey.values();
-			RetainedLeases.whenUnreachable(this, () -> release(leases));
+			PinnedLeases.whenUnreachable(this, () -> release(leases));
 		}
 	}
 

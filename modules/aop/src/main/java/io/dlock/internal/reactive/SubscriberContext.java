@@ -4,7 +4,7 @@ import io.dlock.Lease;
 import io.dlock.LockedCallable;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.DefaultLeaseGroup;
-import io.dlock.internal.core.RetainedLeases;
+import io.dlock.internal.core.PinnedLeases;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
@@ -73,13 +73,13 @@ public final class SubscriberContext {
 	static <T, E extends Exception> T runOnBehalfOf(CallContext call, LockedCallable<T, E> callback) throws E {
 		// These handles keep a concurrent cancellation from leaving the thread with the
 		// last one, whose release would block it.
-		DefaultLeaseGroup retained = RetainedLeases.retain(call.allLeases());
+		DefaultLeaseGroup pinned = PinnedLeases.pin(call.allLeases());
 		try {
 			call.allLeases().forEach(Lease::assertHeld);
-			return call.run(() -> retained.enter(callback));
+			return call.run(() -> pinned.enter(callback));
 		}
 		finally {
-			retained.releaseAsync();
+			pinned.releaseAsync();
 		}
 	}
 

@@ -210,7 +210,7 @@ public abstract class MethodLockContract {
 	/** An earlier release would let the next holder overlap with the running work. */
 	@ParameterizedTest
 	@ValueSource(booleans = { false, true })
-	void revokedLockIsRetainedUntilPlainFutureCompletes(boolean hasExecutor) {
+	void revokedLockIsReservedUntilPlainFutureCompletes(boolean hasExecutor) {
 		CompletableFuture<String> work = hasExecutor ? new PoolFuture(Runnable::run) : new CompletableFuture<>();
 		CompletableFuture<String> result = this.methods.given(work);
 		Operator.revoke(this.context.locks.registry(), "work");

@@ -284,7 +284,7 @@ class WithLockTests extends MethodLockContract {
 
 	/** An earlier release would let the next holder overlap with the running work. */
 	@Test
-	void lossOfOneLockRetainsOtherUntilPlainFutureCompletes() {
+	void lossOfOneLockKeepsOtherUntilPlainFutureCompletes() {
 		CompletableFuture<String> work = new CompletableFuture<>();
 		CompletableFuture<String> result = this.severalKeys.given(work);
 		this.context.locks.expire("a");

@@ -222,7 +222,7 @@ final class ActiveLocks implements LockStateMachine.Owner {
 	}
 
 	void cancelWaiters(Predicate<Waiter> filter) {
-		// The queues come first, because each cancelled request would admit a waiter.
+		// The queues come first, because each cancelled request would submit a waiter.
 		Waiter.Outcome outcome = Waiter.Outcome.failed(FailureReason.REGISTRY_CLOSED, null);
 		this.sharedQueues.values().forEach((queue) -> queue.failWaiters(filter, outcome));
 		this.stateMachines.values().forEach((stateMachine) -> stateMachine.cancelWaiters(filter));

@@ -122,13 +122,12 @@ public final class CallContext {
 	 * Returns a copy that keeps the locks and permits of all calls until it is
 	 * {@linkplain #release() released}, for nested work that may outlive them.
 	 */
-	public CallContext retain() {
-		return new CallContext((this.outer != null) ? this.outer.retain() : null,
-				RetainedLeases.retain(this.leases.leases()), (this.permit != null) ? this.permit.retain() : null,
-				this.job);
+	public CallContext pin() {
+		return new CallContext((this.outer != null) ? this.outer.pin() : null, PinnedLeases.pin(this.leases.leases()),
+				(this.permit != null) ? this.permit.pin() : null, this.job);
 	}
 
-	/** Releases a context that {@link #retain()} has returned, without blocking. */
+	/** Releases a context that {@link #pin()} has returned, without blocking. */
 	@SuppressWarnings("FutureReturnValueIgnored")
 	public void release() {
 		new DefaultLeaseGroup(allLeases()).releaseAsync();

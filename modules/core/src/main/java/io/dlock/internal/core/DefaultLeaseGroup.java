@@ -92,10 +92,10 @@ public record DefaultLeaseGroup(List<Lease> leases) implements LeaseGroup, Admis
 		Objects.requireNonNull(work, "work");
 		// Separate handles, so that the call and its listener do not depend on when this
 		// group is closed.
-		DefaultLeaseGroup retained = RetainedLeases.retain(this.leases);
-		retained.leases().forEach((lease) -> ((LeaseHandle) lease).ownedByCurrentThread());
-		return InterruptibleCall.runAndClose(retained, () -> {
-			assertHeld(); // A handle that was closed concurrently has not been retained.
+		DefaultLeaseGroup pinned = PinnedLeases.pin(this.leases);
+		pinned.leases().forEach((lease) -> ((LeaseHandle) lease).ownedByCurrentThread());
+		return InterruptibleCall.runAndClose(pinned, () -> {
+			assertHeld(); // A handle that was closed concurrently has not been pinned.
 			return work.call();
 		});
 	}

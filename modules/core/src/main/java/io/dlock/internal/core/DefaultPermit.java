@@ -54,7 +54,7 @@ record DefaultPermit(LeaseHandle handle, CompletableFuture<LossReason> stopReque
 	}
 
 	/** Keeps the permit for nested work, unless it has already been released. */
-	@Nullable DefaultPermit retain() {
+	@Nullable DefaultPermit pin() {
 		LeaseHandle additional = LeaseHandle.share(this.handle.lease());
 		return (additional != null) ? new DefaultPermit(additional, this.stopRequest, this.permits) : null;
 	}

@@ -268,7 +268,7 @@ final class HeldLease implements TransactionalLease {
 		this.lossListeners.removeAll(listeners);
 	}
 
-	/** See {@link RetainedLeases#whenReservationEnds}. */
+	/** See {@link PinnedLeases#whenReservationEnds}. */
 	void whenReservationEnds(Runnable action) {
 		CompletableFuture<Void> unused = this.reservationEnded.thenRunAsync(action, this.events);
 	}

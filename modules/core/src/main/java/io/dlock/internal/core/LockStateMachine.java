@@ -59,7 +59,7 @@ import org.jspecify.annotations.Nullable;
  * state is unlocked, and run in the order of their transitions.
  * <p>
  * The exclusive waiters of a key share one state machine. Each waiter for a permit or a
- * read lock gets a separate one when its {@link SharedWaiterQueue} admits it. That state
+ * read lock gets a separate one when its {@link SharedWaiterQueue} submits it. That state
  * machine makes a single request and then becomes idle.
  */
 final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
@@ -168,7 +168,7 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 	public void onTimeout(Waiter waiter) {
 		transition(() -> {
 			GrantRequest current = this.request;
-			if (this.lease != null || current == null || !(current.isPolling() || isJustAdmitted())) {
+			if (this.lease != null || current == null || !(current.isPolling() || isJustSubmitted())) {
 				dequeue(waiter, FailureReason.TIMED_OUT);
 				return;
 			}
@@ -181,10 +181,10 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 
 	/**
 	 * Returns whether a shared request awaits its first response. Its waiter stays until
-	 * then, because under overload every waiter is admitted just before its timeout, and
+	 * then, because under overload every waiter is submitted just before its timeout, and
 	 * none would get a permit.
 	 */
-	private boolean isJustAdmitted() {
+	private boolean isJustSubmitted() {
 		return this.sharedId != null && queueEntry() == null && !isRequestFailing();
 	}
 

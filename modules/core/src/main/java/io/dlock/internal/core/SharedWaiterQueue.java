@@ -17,15 +17,15 @@ import org.jspecify.annotations.Nullable;
  * Queues this instance's waiters for the permits and read locks of one key, so that the
  * load on the store does not grow with their number. This class is thread-safe.
  * <p>
- * Only the oldest waiters are <em>admitted</em>: each gets a {@link LockStateMachine} and
- * a request in the store. When one of them stops waiting, the next waiter is admitted. A
- * request carries the age of its waiter and the store sorts by age, so a request that is
- * sent late still goes ahead of the younger waiters of other instances.
+ * Only the oldest waiters are <em>submitted</em>: each gets a {@link LockStateMachine}
+ * and a request in the store. When one of them stops waiting, the next waiter is
+ * submitted. A request carries the age of its waiter and the store sorts by age, so a
+ * request that is sent late still goes ahead of the younger waiters of other instances.
  * <p>
- * The other waiters send nothing. The responses to the admitted waiters apply to them as
+ * The other waiters send nothing. The responses to the submitted waiters apply to them as
  * well: if the store queues an earlier request or fails it, it would do the same to
- * theirs. In order of arrival, the waiters are in {@link #admitted}, {@link #waiting} and
- * {@link #undecided}.
+ * theirs. In order of arrival, the waiters are in {@link #submitted}, {@link #waiting}
+ * and {@link #undecided}.
  */
 final class SharedWaiterQueue implements Waiter.Queue {
 
@@ -36,17 +36,17 @@ final class SharedWaiterQueue implements Waiter.Queue {
 	 */
 	static final int MAX_REQUESTS = 32;
 
-	private final Consumer<Waiter> admission;
+	private final Consumer<Waiter> submitter;
 
 	private final Consumer<SharedWaiterQueue> removal;
 
-	/** Guards the fields below, and keeps the admissions in order. */
+	/** Guards the fields below, and keeps the submissions in order. */
 	private final DeferredActions guard = new DeferredActions();
 
 	/**
-	 * The admitted waiters, with their positions in the store's queue, or 0 if unknown.
+	 * The submitted waiters, with their positions in the store's queue, or 0 if unknown.
 	 */
-	private final Map<Waiter, Integer> admitted = new LinkedHashMap<>();
+	private final Map<Waiter, Integer> submitted = new LinkedHashMap<>();
 
 	/** The waiters that have been told that the key is held. */
 	private final Set<Waiter> waiting = new LinkedHashSet<>();
@@ -67,11 +67,11 @@ final class SharedWaiterQueue implements Waiter.Queue {
 
 	/**
 	 * Creates a queue.
-	 * @param admission passes a waiter to a state machine
+	 * @param submitter passes a waiter to a state machine
 	 * @param removal removes the queue from its session once it is empty
 	 */
-	SharedWaiterQueue(Consumer<Waiter> admission, Consumer<SharedWaiterQueue> removal) {
-		this.admission = admission;
+	SharedWaiterQueue(Consumer<Waiter> submitter, Consumer<SharedWaiterQueue> removal) {
+		this.submitter = submitter;
 		this.removal = removal;
 	}
 
@@ -99,7 +99,7 @@ final class SharedWaiterQueue implements Waiter.Queue {
 	public void onTimeout(Waiter waiter) {
 		transition(() -> {
 			if (!tryDequeue(waiter, FailureReason.TIMED_OUT)) {
-				defer(waiter::onTimeout); // Runs after the admission that it raced with.
+				defer(waiter::onTimeout); // Runs after the submission that it raced with.
 			}
 		});
 	}
@@ -124,7 +124,7 @@ final class SharedWaiterQueue implements Waiter.Queue {
 		return true;
 	}
 
-	/** Fails the matching waiters that have not been admitted. */
+	/** Fails the matching waiters that have not been submitted. */
 	void failWaiters(Predicate<Waiter> filter, Waiter.Outcome outcome) {
 		transition(() -> {
 			for (Waiter waiter : waiters()) {
@@ -136,7 +136,7 @@ final class SharedWaiterQueue implements Waiter.Queue {
 	}
 
 	/**
-	 * Fails the waiters for permits that have not been admitted. Readers keep waiting,
+	 * Fails the waiters for permits that have not been submitted. Readers keep waiting,
 	 * because they can all run at once.
 	 * @return whether there were any
 	 */
@@ -151,16 +151,16 @@ final class SharedWaiterQueue implements Waiter.Queue {
 		return this.waiting.remove(waiter) || this.undecided.remove(waiter);
 	}
 
-	/** Returns the waiters that have not been admitted, in order of arrival. */
+	/** Returns the waiters that have not been submitted, in order of arrival. */
 	List<Waiter> waiters() {
 		return this.guard.withLock(() -> Stream.concat(this.waiting.stream(), this.undecided.stream()).toList());
 	}
 
-	// The admitted waiters report on their requests
+	// The submitted waiters report on their requests
 
 	void onQueued(Waiter waiter, String holder, int position) {
 		transition(() -> {
-			this.admitted.replace(waiter, position);
+			this.submitted.replace(waiter, position);
 			this.holder = holder;
 			this.failure = null;
 		});
@@ -179,7 +179,7 @@ final class SharedWaiterQueue implements Waiter.Queue {
 
 	void onFinished(Waiter waiter, Waiter.Outcome outcome) {
 		transition(() -> {
-			this.admitted.remove(waiter);
+			this.submitted.remove(waiter);
 			if (outcome.lease() != null) {
 				this.failure = null;
 			}
@@ -203,9 +203,9 @@ final class SharedWaiterQueue implements Waiter.Queue {
 
 	private void advance() {
 		for (Waiter next = first(); next != null && hasRoomFor(next); next = first()) {
-			admit(next);
+			submit(next);
 		}
-		if (this.admitted.isEmpty()) { // Then there was room for every waiter.
+		if (this.submitted.isEmpty()) { // Then there was room for every waiter.
 			this.removed = true;
 			this.removal.accept(this);
 		}
@@ -221,15 +221,15 @@ final class SharedWaiterQueue implements Waiter.Queue {
 
 	/** A call that does not wait needs no room, because the store never queues it. */
 	private boolean hasRoomFor(Waiter waiter) {
-		return !waiter.canWait() || this.admitted.size() < Math.min(waiter.definition().limit(), MAX_REQUESTS);
+		return !waiter.canWait() || this.submitted.size() < Math.min(waiter.definition().limit(), MAX_REQUESTS);
 	}
 
-	private void admit(Waiter waiter) {
+	private void submit(Waiter waiter) {
 		remove(waiter);
-		defer(() -> this.admission.accept(waiter));
+		defer(() -> this.submitter.accept(waiter));
 		if (waiter.canWait()) {
-			waiter.onAdmitted(this);
-			this.admitted.put(waiter, 0);
+			waiter.onSubmitted(this);
+			this.submitted.put(waiter, 0);
 		}
 	}
 
@@ -237,7 +237,7 @@ final class SharedWaiterQueue implements Waiter.Queue {
 	 * Starts the wait of the undecided waiters if the store has queued an earlier one.
 	 */
 	private void decide() {
-		int lastPosition = lastAdmittedPosition();
+		int lastPosition = lastSubmittedPosition();
 		if (lastPosition == 0) {
 			return;
 		}
@@ -254,12 +254,13 @@ final class SharedWaiterQueue implements Waiter.Queue {
 	}
 
 	/**
-	 * Returns the position of the last admitted waiter, or 0 if no request is known to be
-	 * queued. If the first of three is at 5 and the others have no response yet, it is 7.
+	 * Returns the position of the last submitted waiter, or 0 if no request is known to
+	 * be queued. If the first of three is at 5 and the others have no response yet, it is
+	 * 7.
 	 */
-	private int lastAdmittedPosition() {
+	private int lastSubmittedPosition() {
 		int last = 0;
-		for (Map.Entry<Waiter, Integer> entry : this.admitted.entrySet()) {
+		for (Map.Entry<Waiter, Integer> entry : this.submitted.entrySet()) {
 			// The caller of a finished waiter can be back before onFinished is called.
 			if (entry.getKey().isFinished()) {
 				continue;

@@ -60,13 +60,13 @@ final class Waiter {
 
 	private final CompletableFuture<Outcome> result = new CompletableFuture<>();
 
-	/** Set when this waiter is enqueued, and again when a shared one is admitted. */
+	/** Set when this waiter is enqueued, and again when a shared one is submitted. */
 	private volatile @Nullable Queue queue;
 
 	/**
-	 * The queue that has admitted this waiter, and learns what becomes of its request.
+	 * The queue that has submitted this waiter, and learns what becomes of its request.
 	 */
-	private volatile @Nullable SharedWaiterQueue admittedBy;
+	private volatile @Nullable SharedWaiterQueue submittedBy;
 
 	/**
 	 * Whether the timeout has elapsed and only a final poll is outstanding. Guarded by
@@ -152,8 +152,8 @@ final class Waiter {
 		this.queue = queue;
 	}
 
-	void onAdmitted(SharedWaiterQueue admittedBy) {
-		this.admittedBy = admittedBy;
+	void onSubmitted(SharedWaiterQueue submittedBy) {
+		this.submittedBy = submittedBy;
 	}
 
 	boolean isFinished() {
@@ -191,7 +191,7 @@ final class Waiter {
 
 	/** Reports a failed request. See {@link #shouldGiveUp} for the parameters. */
 	void onRequestFailed(Throwable failure, long outageNanos, boolean permanent) {
-		report((admittedBy) -> admittedBy.onRequestFailed(failure, outageNanos, permanent));
+		report((submittedBy) -> submittedBy.onRequestFailed(failure, outageNanos, permanent));
 	}
 
 	/** Starts the wait for the holder, the first time that the holder is known. */
@@ -199,7 +199,7 @@ final class Waiter {
 		if (holder == null) {
 			return;
 		}
-		report((admittedBy) -> admittedBy.onQueued(this, holder, position));
+		report((submittedBy) -> submittedBy.onQueued(this, holder, position));
 		if (!this.waitStarted.isDone() && canWait()) {
 			this.waitStarted.complete(new LockListeningEvent(this.events.registry(), this.definition.key(),
 					this.definition.kind(), holder, position));
@@ -213,13 +213,13 @@ final class Waiter {
 
 	void finish(Outcome outcome) {
 		// First, so that the next request is sent before this waiter's lease is released.
-		report((admittedBy) -> admittedBy.onFinished(this, outcome));
+		report((submittedBy) -> submittedBy.onFinished(this, outcome));
 		this.result.complete(outcome);
 		this.waitStarted.complete(null);
 	}
 
 	private void report(Consumer<SharedWaiterQueue> event) {
-		SharedWaiterQueue target = this.admittedBy;
+		SharedWaiterQueue target = this.submittedBy;
 		if (target != null) {
 			requireQueue().defer(() -> event.accept(target));
 		}
@@ -402,7 +402,7 @@ final class Waiter {
 
 	/**
 	 * Where a waiter waits: in a {@link LockStateMachine}, or in a
-	 * {@link SharedWaiterQueue} until it is admitted to a state machine.
+	 * {@link SharedWaiterQueue} until it is submitted to a state machine.
 	 */
 	interface Queue {
 

@@ -14,10 +14,10 @@ import org.jspecify.annotations.Nullable;
  * @param revoked whether the holder must give up the lock
  * @param waitQueue the serialized members of a group and waiters, or an empty string
  * @param jobState the serialized state of jobs and workers, or an empty string
- * @param retainUntil the time after which the store may forget the lock
+ * @param deleteAfter the time after which the store may forget the lock
  */
 public record SerializedLock(@Nullable String holder, long token, @Nullable Instant expiresAt, boolean revoked,
-		String waitQueue, String jobState, @Nullable Instant retainUntil) {
+		String waitQueue, String jobState, @Nullable Instant deleteAfter) {
 
 	/** The state of a lock that has never been used. */
 	public static final SerializedLock EMPTY = new SerializedLock(null, 0, null, false, "", "", null);

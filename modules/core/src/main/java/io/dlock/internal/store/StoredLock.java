@@ -57,7 +57,7 @@ public final class StoredLock {
 	private final Map<String, String> metadata = new TreeMap<>();
 
 	/** The time after which the store may delete this state. */
-	private Instant retainUntil = Instant.EPOCH;
+	private Instant deleteAfter = Instant.EPOCH;
 
 	private final List<GrantId> notifications = new ArrayList<>();
 
@@ -83,7 +83,7 @@ public final class StoredLock {
 				this.metadata.put(nameAndValue[0], Metadata.withToken(nameAndValue[1].replace("\n ", "\n")));
 			}
 		}
-		this.retainUntil = Objects.requireNonNullElse(snapshot.retainUntil(), Instant.EPOCH);
+		this.deleteAfter = Objects.requireNonNullElse(snapshot.deleteAfter(), Instant.EPOCH);
 	}
 
 	/** Returns the current state in the form in which a store persists it. */
@@ -95,7 +95,7 @@ public final class StoredLock {
 			.map((entry) -> entry.getKey() + "\n " + entry.getValue().replace("\n", "\n "))
 			.collect(Collectors.joining("\n"));
 		return new SerializedLock((this.holder != null) ? this.holder.toString() : null, this.token,
-				toTimestamp(this.expiresAt), this.revoked, waitQueue, jobState, toTimestamp(this.retainUntil));
+				toTimestamp(this.expiresAt), this.revoked, waitQueue, jobState, toTimestamp(this.deleteAfter));
 	}
 
 	/** Returns and clears the grants whose instances have to be notified of a change. */
@@ -112,7 +112,7 @@ public final class StoredLock {
 
 	/** Returns whether the store may delete this state. */
 	public boolean isObsolete(Instant now) {
-		return !now.isBefore(this.retainUntil);
+		return !now.isBefore(this.deleteAfter);
 	}
 
 	// Commands
@@ -278,12 +278,12 @@ public final class StoredLock {
 		this.expiresAt = now.plus(ttl);
 		// The token must outlive all earlier grants, which may have had longer TTLs.
 		// Otherwise a late renewal of one of them would look like data loss.
-		retainAtLeastUntil(this.expiresAt.plus(ttl.multipliedBy(20)).plusSeconds(60));
+		keepAtLeastUntil(this.expiresAt.plus(ttl.multipliedBy(20)).plusSeconds(60));
 	}
 
-	private void retainAtLeastUntil(Instant time) {
-		if (time.isAfter(this.retainUntil)) {
-			this.retainUntil = time;
+	private void keepAtLeastUntil(Instant time) {
+		if (time.isAfter(this.deleteAfter)) {
+			this.deleteAfter = time;
 		}
 	}
 
@@ -354,7 +354,7 @@ public final class StoredLock {
 		this.queue
 			.add(new QueueEntry(request.id(), format(now.minus(waited)), format(entryExpiresAt), request.limit()));
 		this.queue.sort(Comparator.comparing(QueueEntry::waitingSince));
-		retainAtLeastUntil(entryExpiresAt);
+		keepAtLeastUntil(entryExpiresAt);
 	}
 
 	private void dequeue(GrantId id) {
@@ -398,7 +398,7 @@ public final class StoredLock {
 	private void write(@Nullable Metadata entry, long token, Instant now) {
 		if (entry != null) {
 			this.metadata.put(entry.name(), token + " " + entry.value());
-			retainAtLeastUntil(now.plus(entry.ttl()));
+			keepAtLeastUntil(now.plus(entry.ttl()));
 		}
 	}
 

@@ -63,7 +63,7 @@ class SharedWaiterQueueTests {
 	}
 
 	@Test
-	void waitersWithDifferentLimitsAreAdmittedInOrderOfArrival() {
+	void waitersWithDifferentLimitsAreSubmittedInOrderOfArrival() {
 		request(1, 5, LONG);
 		request(1, 1, LONG);
 		request(2, READER, LONG);
@@ -166,7 +166,7 @@ class SharedWaiterQueueTests {
 	}
 
 	@Test
-	void waiterThatIsAdmittedJustBeforeItsTimeoutStaysForResponse() {
+	void waiterThatIsSubmittedJustBeforeItsTimeoutStaysForResponse() {
 		CompletableFuture<Optional<HeldLease>> first = request(1, LONG);
 		CompletableFuture<Optional<HeldLease>> second = request(1, SHORT);
 		queueRequests();
@@ -231,7 +231,7 @@ class SharedWaiterQueueTests {
 	}
 
 	@Test
-	void shutdownCancelsAllWaitersWithoutAdmittingAny() {
+	void shutdownCancelsAllWaitersWithoutSubmittingAny() {
 		List<CompletableFuture<Optional<HeldLease>>> waiters = request(100, 1, LONG);
 		queueRequests();
 		this.fixture.registry.session("a").locks().rejectWaiters((waiter) -> true);

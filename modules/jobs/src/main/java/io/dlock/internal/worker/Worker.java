@@ -34,7 +34,7 @@ final class Worker {
 	/** The name of the lock metadata that holds the most recent failure. */
 	static final String FAILURE_METADATA = "worker";
 
-	private static final Duration FAILURE_RETENTION = Duration.ofDays(30);
+	private static final Duration FAILURE_TTL = Duration.ofDays(30);
 
 	/** The delay before a method that returned normally is invoked again. */
 	private static final Duration INVOCATION_DELAY = Duration.ofSeconds(1);
@@ -197,8 +197,7 @@ final class Worker {
 		ExecutionRecord execution = new ExecutionRecord(startTime, startTime, uptime, this.registry.get().instanceId(),
 				State.FAILED, 1, 0, failure.toString());
 		LeaseControl.of(lease)
-			.writeOnRelease(
-					new Metadata(FAILURE_METADATA, lease.fencingToken(), execution.format(), FAILURE_RETENTION));
+			.writeOnRelease(new Metadata(FAILURE_METADATA, lease.fencingToken(), execution.format(), FAILURE_TTL));
 	}
 
 	/** Returns the checked exception that the reflective invocation has wrapped. */

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 enum LockColumn {
 
-	HOLDER, TOKEN, ACQUIRED_AT, EXPIRES_AT, REVOKED, WAIT_QUEUE, JOB_STATE, RETAIN_UNTIL;
+	HOLDER, TOKEN, ACQUIRED_AT, EXPIRES_AT, REVOKED, WAIT_QUEUE, JOB_STATE, DELETE_AFTER;
 
 	static final List<LockColumn> ALL = List.of(values());
 
@@ -40,7 +40,7 @@ enum LockColumn {
 			case REVOKED -> state.revoked();
 			case WAIT_QUEUE -> state.waitQueue().isEmpty() ? null : state.waitQueue();
 			case JOB_STATE -> state.jobState().isEmpty() ? null : state.jobState();
-			case RETAIN_UNTIL -> state.retainUntil();
+			case DELETE_AFTER -> state.deleteAfter();
 		};
 	}
 

@@ -109,7 +109,7 @@ final class LockTable implements AutoCloseable {
 		this.statementComment = this.dialect.initializeSession(instanceId, connection);
 		this.select = this.dialect.selectWithClock(name,
 				List.of("id", "version", "name", "holder", "token", this.dialect.selectTimestamp("expires_at"),
-						"revoked", "wait_queue", "job_state", this.dialect.selectTimestamp("retain_until")));
+						"revoked", "wait_queue", "job_state", this.dialect.selectTimestamp("delete_after")));
 		this.mariaDb = Dialect.isMariaDb(connection);
 	}
 
@@ -175,7 +175,7 @@ final class LockTable implements AutoCloseable {
 				this.dialect.readTimestamp(row, "expires_at"), row.getBoolean("revoked"),
 				Objects.requireNonNullElse(row.getString("wait_queue"), ""),
 				Objects.requireNonNullElse(row.getString("job_state"), ""),
-				this.dialect.readTimestamp(row, "retain_until"));
+				this.dialect.readTimestamp(row, "delete_after"));
 	}
 
 	/**
@@ -320,16 +320,16 @@ final class LockTable implements AutoCloseable {
 	}
 
 	/**
-	 * Deletes one batch of rows whose retention has ended, and their rows in the fence
+	 * Deletes one batch of rows that are no longer needed, and their rows in the fence
 	 * table.
 	 * @return whether no such rows remain
 	 */
 	boolean deleteExpired(String fence) throws SQLException {
 		readClock();
 		Instant cutoff = this.now;
-		List<String> found = List.copyOf(find("retain_until < ? LIMIT " + DELETE_BATCH_SIZE, List.of(cutoff)).keySet());
+		List<String> found = List.copyOf(find("delete_after < ? LIMIT " + DELETE_BATCH_SIZE, List.of(cutoff)).keySet());
 		if (!found.isEmpty()) {
-			delete(this.name, "retain_until < ?", cutoff, found);
+			delete(this.name, "delete_after < ?", cutoff, found);
 			// A lock that was acquired again in the meantime keeps its fence row.
 			String lockDeleted = "NOT EXISTS (SELECT 1 FROM %s used WHERE used.id = %s.id)".formatted(this.name, fence);
 			delete(fence, "token < ? AND " + lockDeleted, lastReadMicros(), found);

@@ -113,7 +113,7 @@ final class RowOperation {
 		String waitQueue = merge(stored.waitQueue(), before.waitQueue(), after.waitQueue());
 		String jobState = merge(stored.jobState(), before.jobState(), after.jobState());
 		return row.change(version, new SerializedLock(after.holder(), after.token(), after.expiresAt(), after.revoked(),
-				waitQueue, jobState, after.retainUntil()));
+				waitQueue, jobState, after.deleteAfter()));
 	}
 
 	/**

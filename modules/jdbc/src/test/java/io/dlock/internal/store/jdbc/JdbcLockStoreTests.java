@@ -228,7 +228,7 @@ class JdbcLockStoreTests {
 		void expiredRowsAreDeletedInBatches() throws SQLException {
 			this.one.acquire(KEY, 1, LONG_TTL);
 			this.store.database.batchUpdate(
-					"INSERT INTO dlock_locks (id, name, version, retain_until) VALUES (?, 'old', 1, '2000-01-01 00:00:00')",
+					"INSERT INTO dlock_locks (id, name, version, delete_after) VALUES (?, 'old', 1, '2000-01-01 00:00:00')",
 					IntStream.range(0, 1100).mapToObj((i) -> new Object[] { i }).toList());
 			this.store.database.update("INSERT INTO dlock_fence SELECT id, version, version FROM dlock_locks");
 			try (LockTable table = new LockTable(this.store.database.getDataSource().getConnection(), "dlock_locks",

@@ -87,7 +87,7 @@ public final class JdbcStoreFixture implements StoreFixture, AutoCloseable {
 		List<Object[]> rows = this.database.query("SELECT id, wait_queue FROM dlock_locks", (row,
 				number) -> new Object[] { earlier(Objects.toString(row.getString(2), ""), time), row.getString(1) });
 		this.database.batchUpdate("""
-				UPDATE dlock_locks SET expires_at = expires_at - %1$s, retain_until = retain_until - %1$s,
+				UPDATE dlock_locks SET expires_at = expires_at - %1$s, delete_after = delete_after - %1$s,
 				wait_queue = ?, version = version + 1 WHERE id = ?""".formatted(interval), rows);
 	}
 

@@ -34,7 +34,7 @@ public record JobHistory(long writerToken, List<ExecutionRecord> executions) {
 	/** The history of a job that has never run. */
 	static final JobHistory EMPTY = new JobHistory(0, List.of());
 
-	/** How many executions are retained, in addition to the latest success. */
+	/** How many executions are kept, in addition to the latest success. */
 	static final int MAX_EXECUTIONS = 10;
 
 	/** Parses stored metadata, which the store prefixes with the writer token. */
@@ -147,12 +147,12 @@ public record JobHistory(long writerToken, List<ExecutionRecord> executions) {
 		List<ExecutionRecord> result = new ArrayList<>();
 		result.add(new ExecutionRecord(next.scheduledTime(), now, null, instanceId, State.RUNNING, next.attempt(), 0,
 				detail));
-		boolean successRetained = false;
+		boolean successKept = false;
 		for (ExecutionRecord execution : this.executions) {
 			boolean success = execution.state() == State.SUCCEEDED;
-			if (result.size() < MAX_EXECUTIONS || (success && !successRetained)) {
+			if (result.size() < MAX_EXECUTIONS || (success && !successKept)) {
 				result.add(execution);
-				successRetained |= success;
+				successKept |= success;
 			}
 		}
 		return new JobHistory(this.writerToken, result);

@@ -313,7 +313,7 @@ class JobMethodInvocationTests {
 	// Shutdown
 
 	@Test
-	void shutdownRetainsLockOfPlainFuture() {
+	void shutdownKeepsLockOfPlainFuture() {
 		CompletableFuture<String> work = new CompletableFuture<>();
 		CompletableFuture<String> result = this.jobs.future(work, () -> {
 		});

@@ -71,7 +71,7 @@ class AdjacentVersionTests {
 			CREATE TABLE dlock_locks (id VARCHAR(64) PRIMARY KEY, name VARCHAR NOT NULL, holder VARCHAR, token BIGINT,
 			acquired_at TIMESTAMP WITH TIME ZONE, expires_at TIMESTAMP WITH TIME ZONE,
 			revoked BOOLEAN DEFAULT FALSE NOT NULL, wait_queue VARCHAR, job_state VARCHAR,
-			retain_until TIMESTAMP WITH TIME ZONE, version BIGINT NOT NULL)""",
+			delete_after TIMESTAMP WITH TIME ZONE, version BIGINT NOT NULL)""",
 			"CREATE TABLE dlock_fence (id VARCHAR(64) PRIMARY KEY, token BIGINT NOT NULL, version BIGINT NOT NULL)");
 
 	/** The ids of the locks "report" and "new" in both tables. */
@@ -137,7 +137,7 @@ class AdjacentVersionTests {
 		database.setURL("jdbc:h2:mem:neighbours;DB_CLOSE_DELAY=-1");
 		JdbcTemplate sql = new JdbcTemplate(database);
 		TABLES.forEach(sql::execute);
-		sql.update("INSERT INTO dlock_locks (id, version, name, holder, expires_at, token, retain_until)"
+		sql.update("INSERT INTO dlock_locks (id, version, name, holder, expires_at, token, delete_after)"
 				+ " VALUES (?, 1, 'report', 'app:web-2:7', '2999-12-22T02:00:10.012000Z', ?, '2999-12-23T02:00:10.012000Z')",
 				REPORT_ID, TOKEN);
 		sql.update("INSERT INTO dlock_fence (id, token, version) VALUES (?, ?, 5)", REPORT_ID, TOKEN);

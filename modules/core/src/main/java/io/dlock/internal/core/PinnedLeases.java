@@ -10,24 +10,24 @@ import io.dlock.Lease;
  * {@link LeaseHandle handles}. Closed handles and the leases of other
  * {@link io.dlock.LockRegistry} implementations are ignored.
  */
-public final class RetainedLeases {
+public final class PinnedLeases {
 
-	private RetainedLeases() {
+	private PinnedLeases() {
 	}
 
 	/** Returns a new handle for each lease. The caller must release the group. */
-	public static DefaultLeaseGroup retain(List<Lease> leases) {
-		List<Lease> retained = new ArrayList<>();
+	public static DefaultLeaseGroup pin(List<Lease> leases) {
+		List<Lease> pinned = new ArrayList<>();
 		for (Lease lease : leases) {
 			if (lease instanceof LeaseHandle handle && !handle.isClosed()) {
 				LeaseHandle additional = LeaseHandle.share(handle.lease());
 				if (additional != null) {
 					additional.detachFromThread();
-					retained.add(additional);
+					pinned.add(additional);
 				}
 			}
 		}
-		return new DefaultLeaseGroup(retained);
+		return new DefaultLeaseGroup(pinned);
 	}
 
 	/**
@@ -42,10 +42,10 @@ public final class RetainedLeases {
 	 * Runs an action once the lock of a lost lease can pass to the next holder. After a
 	 * revocation or an exceeded {@code maxHold}, the store reserves the lock until it is
 	 * released or its TTL expires.
-	 * @param retained a lease that {@link #retain} has returned
+	 * @param pinned a lease that {@link #pin} has returned
 	 */
-	public static void whenReservationEnds(Lease retained, Runnable action) {
-		((LeaseHandle) retained).lease().whenReservationEnds(action);
+	public static void whenReservationEnds(Lease pinned, Runnable action) {
+		((LeaseHandle) pinned).lease().whenReservationEnds(action);
 	}
 
 }
