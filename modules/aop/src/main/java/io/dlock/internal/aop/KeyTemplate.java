@@ -28,10 +28,12 @@ import org.springframework.expression.EvaluationException;
 import org.springframework.expression.Expression;
 import org.springframework.expression.ParserContext;
 import org.springframework.expression.TypeConverter;
+import org.springframework.expression.TypeLocator;
 import org.springframework.expression.common.CompositeStringExpression;
 import org.springframework.expression.common.LiteralExpression;
 import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.expression.spel.support.StandardTypeConverter;
+import org.springframework.expression.spel.support.StandardTypeLocator;
 import org.springframework.util.Assert;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
@@ -51,8 +53,14 @@ public final class KeyTemplate {
 
 	private static final Pattern STRING_LITERAL = Pattern.compile("'[^']*'|\"[^\"]*\"");
 
-	/** The variables that are available without parameter names, such as {@code #p0}. */
-	private static final Pattern BUILT_IN_VARIABLE = Pattern.compile("[ap]\\d+|this");
+	private static final Pattern PARAMETER_INDEX = Pattern.compile("[ap]\\d{1,3}");
+
+	/**
+	 * A key in the style of {@code @Cacheable}: it starts with a variable, a quoted
+	 * string or a bean reference, or it refers to the root object or a type.
+	 */
+	private static final Pattern BARE_EXPRESSION = Pattern
+		.compile("^(#[a-zA-Z_]|'.*'|@\\w+\\.[^@]+$)|#root\\.|\\bargs\\[|\\bT\\(.+\\)\\.");
 
 	/** The types whose string representation depends only on their value. */
 	private static final List<Class<?>> SUPPORTED_TYPES = List.of(CharSequence.class, Character.class, Byte.class,
@@ -70,10 +78,13 @@ public final class KeyTemplate {
 
 	private final BeanFactory beanFactory;
 
+	/** The calling thread's context class loader may not see the application. */
+	private final TypeLocator typeLocator;
+
 	/**
 	 * Parses a template.
 	 * @throws IllegalArgumentException if an expression refers to an unknown variable, or
-	 * if a parameter appears outside <code>#{…}</code>, where it would not be evaluated
+	 * if it appears outside <code>#{…}</code>, where it would not be evaluated
 	 */
 	KeyTemplate(String template, Class<? extends Annotation> annotationType, Method method, BeanFactory beanFactory) {
 		Expression expression = PARSER.parseExpression(template, ParserContext.TEMPLATE_EXPRESSION);
@@ -82,8 +93,12 @@ public final class KeyTemplate {
 		this.annotationType = annotationType;
 		this.method = method;
 		this.beanFactory = beanFactory;
+		this.typeLocator = new StandardTypeLocator(method.getDeclaringClass().getClassLoader());
 		for (Expression part : this.parts) {
 			validateVariables(template, part);
+		}
+		if (expression instanceof LiteralExpression && BARE_EXPRESSION.matcher(template).find()) {
+			throw notEvaluated(template, "SpEL", "Write a key such as 'orders' or 'order:#{#p0}'");
 		}
 	}
 
@@ -94,13 +109,14 @@ public final class KeyTemplate {
 		Matcher variable = VARIABLE.matcher(literal ? source : STRING_LITERAL.matcher(source).replaceAll(""));
 		while (variable.find()) {
 			String name = variable.group(1);
-			boolean parameter = parameterNames != null && Arrays.asList(parameterNames).contains(name);
+			boolean index = PARAMETER_INDEX.matcher(name).matches()
+					&& Integer.parseInt(name.substring(1)) < this.method.getParameterCount();
+			boolean parameter = index || (parameterNames != null && Arrays.asList(parameterNames).contains(name));
 			if (parameter && literal) {
-				throw new IllegalArgumentException(("Key '%s' contains '%s' as literal text, so all calls would share"
-						+ " one lock. To evaluate it, write '#{%2$s}'")
-					.formatted(template, variable.group()));
+				throw notEvaluated(template, "'" + variable.group() + "'",
+						"To evaluate it, write '#{" + variable.group() + "}'");
 			}
-			if (parameter || BUILT_IN_VARIABLE.matcher(name).matches()) {
+			if (parameter || name.equals("this")) {
 				continue;
 			}
 			if (parameterNames == null) {
@@ -119,6 +135,12 @@ public final class KeyTemplate {
 		}
 	}
 
+	private static IllegalArgumentException notEvaluated(String template, String text, String remedy) {
+		return new IllegalArgumentException(("Key '%s' contains %s as literal text, so all calls would share one lock."
+				+ " Unlike in @Cacheable, only #{...} is evaluated, and the rest needs no quotes or '+'. %s")
+			.formatted(template, text, remedy));
+	}
+
 	/** Returns the key if it contains no expressions, or {@code null} otherwise. */
 	public @Nullable String constantValue() {
 		boolean constant = this.parts.size() == 1 && this.parts.get(0) instanceof LiteralExpression;
@@ -134,6 +156,7 @@ public final class KeyTemplate {
 		MethodBasedEvaluationContext context = new MethodBasedEvaluationContext(null, this.method, arguments,
 				PARAMETER_NAME_DISCOVERER);
 		context.setTypeConverter(TYPE_CONVERTER);
+		context.setTypeLocator(this.typeLocator);
 		context.setBeanResolver(new BeanFactoryResolver(this.beanFactory));
 		StringBuilder key = new StringBuilder();
 		for (Expression part : this.parts) {

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.FutureTask;
 
 import io.dlock.annotation.WithLock;
 import org.jspecify.annotations.Nullable;
@@ -36,12 +37,12 @@ class KeyTemplateTests {
 	@ParameterizedTest
 	@CsvSource(delimiter = '|', textBlock = """
 			report                                         | report
-			#{#order.id}                                   | 42
-			#{#a0.id}                                      | 42
+			'#{#order.id}'                                 | 42
+			'#{#a0.id}'                                    | 42
 			invoice-#{#name.toLowerCase()}-#{#order.id}    | invoice-a-42
-			#{@region.id}-#{#name}                         | eu-A
-			#{#map[key]}-#{#map.size()}-#{T(Math).max(1,9)} | value-1-9
-			#{#list[0]}                                    | a
+			'#{@region.id}-#{#name}'                       | eu-A
+			'#{#map[key]}-#{#map.size()}-#{T(Math).max(1,9)}' | value-1-9
+			'#{#list[0]}'                                  | a
 			""")
 	void evaluateResolvesArgumentsAndBeans(String key, String expected) {
 		assertThat(evaluate(key, new Order("42"), "A", Map.of("key", "value"), List.of("a", "b"))).isEqualTo(expected);
@@ -96,13 +97,42 @@ class KeyTemplateTests {
 
 	@ParameterizedTest
 	@CsvSource(delimiter = '|', textBlock = """
-			#name              | write '#{#name}'
+			'#name'             | write '#{#name}'
 			a-#{#map}-#order.id | write '#{#order.id}'
+			order:#p0           | write '#{#p0}'
+			'#a0.id'            | write '#{#a0.id}'
+			{#p1, #p2}          | write '#{#p1}'
 			""")
 	void createWhenParameterIsOutsideExpressionThrowsException(String key, String correction) {
 		assertThatIllegalArgumentException().isThrownBy(() -> evaluate(key))
 			.withMessageContainingAll("Key '" + key + "' contains '", "as literal text")
 			.withMessageEndingWith(correction);
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "#root.args[0]", "#root.methodName", "order:#root.args[0]", "args[0]", "#result.id",
+			"#misspelled", "'order:' + #name", "#name + ':' + #p0", "'orders'", "@region.id",
+			"T(com.example.Tenant).current()" })
+	void createWhenKeyIsWrittenAsForCacheableThrowsException(String key) {
+		assertThatIllegalArgumentException().isThrownBy(() -> evaluate(key))
+			.withMessageContainingAll("Key '" + key + "'", "literal text", "@Cacheable", "#{#");
+	}
+
+	/** SpEL would evaluate this key to "order:null" for every call. */
+	@Test
+	void createWhenIndexIsOutOfRangeThrowsException() {
+		assertThatIllegalArgumentException().isThrownBy(() -> evaluate("#{'order:' + #p4}"))
+			.withMessageContaining("'#p4', but the method's parameters are [order, name, map, list]");
+	}
+
+	/** This is the case on the common pool of an executable jar. */
+	@Test
+	void evaluateResolvesTypeThatContextClassLoaderCannotSee() throws Exception {
+		FutureTask<String> key = new FutureTask<>(() -> evaluate("#{T(%s).RED}".formatted(Color.class.getName())));
+		Thread thread = new Thread(key);
+		thread.setContextClassLoader(ClassLoader.getPlatformClassLoader());
+		thread.start();
+		assertThat(key.get()).isEqualTo("RED");
 	}
 
 	@Test
@@ -131,9 +161,11 @@ class KeyTemplateTests {
 			.isEqualTo("order:7");
 	}
 
-	@Test
-	void literalTextMayContainNumberSign() {
-		assertThat(evaluate("order#7-#names")).isEqualTo("order#7-#names");
+	@ParameterizedTest
+	@ValueSource(strings = { "order#7-#names", "#7", "ReportJob#run", "ann@example.com", "@daily", "o'clock",
+			"@project.name@:orders.ship(String)" })
+	void literalTextMayContainSpelCharacters(String key) {
+		assertThat(evaluate(key)).isEqualTo(key);
 	}
 
 	private static String evaluate(String key, @Nullable Object... arguments) {
