@@ -2,6 +2,7 @@ package io.dlock.internal.lifecycle;
 
 import java.time.Duration;
 import java.util.Collection;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 
 import io.dlock.LockRegistryClosedException;
@@ -16,6 +17,9 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.EventListener;
+import org.springframework.scheduling.concurrent.ExecutorConfigurationSupport;
+import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
+import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 
 /**
  * Keeps the registry available for the whole life of the application context.
@@ -146,8 +150,9 @@ public final class RegistryLifecycle implements SmartLifecycle {
 			this.registry.stop(Duration.ZERO, this.storeTimeout);
 			return;
 		}
-		long start = System.nanoTime();
 		Duration gracePeriod = this.gracePeriod.get();
+		awaitExecutors(gracePeriod);
+		long start = System.nanoTime();
 		this.registry.finishWork(gracePeriod, this.storeTimeout);
 		Duration remaining = gracePeriod.minusNanos(System.nanoTime() - start);
 		this.remainingGracePeriod = remaining.isNegative() ? Duration.ZERO : remaining;
@@ -155,6 +160,27 @@ public final class RegistryLifecycle implements SmartLifecycle {
 			// This is the last opportunity to release the remaining locks.
 			this.registry.stop(this.remainingGracePeriod, this.storeTimeout);
 		}
+	}
+
+	/**
+	 * An executor that is configured to complete its tasks on shutdown skips its
+	 * lifecycle phase and is still running. Its queued tasks hold nothing, so all would
+	 * be rejected.
+	 */
+	private void awaitExecutors(Duration timeout) {
+		Collection<ExecutorConfigurationSupport> executors = this.context
+			.getBeansOfType(ExecutorConfigurationSupport.class, false, false)
+			.values();
+		long deadline = System.nanoTime() + timeout.toNanos();
+		while (executors.stream().anyMatch((executor) -> executor.isRunning() && hasTasks(executor))
+				&& deadline - System.nanoTime() > 0 && !Thread.currentThread().isInterrupted()) {
+			LockSupport.parkNanos(Duration.ofMillis(10).toNanos());
+		}
+	}
+
+	private static boolean hasTasks(ExecutorConfigurationSupport executor) {
+		return (executor instanceof ThreadPoolTaskExecutor pool && pool.getQueueSize() + pool.getActiveCount() > 0)
+				|| (executor instanceof ThreadPoolTaskScheduler scheduler && scheduler.getActiveCount() > 0);
 	}
 
 	public void destroy() {

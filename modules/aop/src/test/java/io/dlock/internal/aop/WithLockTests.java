@@ -43,36 +43,6 @@ class WithLockTests extends MethodLockContract {
 		super(new AopTestContext(), OneKey.class, SeveralKeys.class, Orders.class);
 	}
 
-	/** Spring's graceful shutdown does not wait for callers on virtual threads. */
-	@Test
-	void gracefulShutdownLetsWaitersRunInTurn() {
-		CountDownLatch finishFirst = new CountDownLatch(1);
-		CountDownLatch finishSecond = new CountDownLatch(1);
-		CompletableFuture<String> first = ResultType.VALUE.callAsync(this.methods, () -> {
-			finishFirst.await();
-			return "first";
-		});
-		awaitHeld();
-		CompletableFuture<String> second = ResultType.VALUE.callAsync(this.methods, () -> {
-			finishSecond.await();
-			return "second";
-		});
-		awaitWaiters("work", 1);
-
-		// Without other work, the shutdown could end in the gap between the two leases.
-		Lease otherWork = this.context.locks.registry().obtain("other").acquireAsync().join();
-		this.context.gracePeriod = Duration.ofHours(1);
-		CompletableFuture<Void> stopped = CompletableFuture.runAsync(this.context::stop);
-		finishFirst.countDown();
-		assertThat(first).succeedsWithin(TIMEOUT);
-		awaitWaiters("work", 0);
-		otherWork.close();
-		assertThat(stopped).isNotDone();
-		finishSecond.countDown();
-		assertThat(second).succeedsWithin(TIMEOUT).isEqualTo("second");
-		assertThat(stopped).succeedsWithin(TIMEOUT);
-	}
-
 	/**
 	 * The waiter would be left running without its lock once the registry has stopped.
 	 */

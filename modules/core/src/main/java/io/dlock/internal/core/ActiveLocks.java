@@ -229,19 +229,6 @@ final class ActiveLocks implements LockStateMachine.Owner {
 	}
 
 	/**
-	 * Fails the waiters for permits that have no request in the store, which leaves at
-	 * most one waiter per permit.
-	 * @return whether there were any
-	 */
-	boolean cancelPermitBacklog() {
-		boolean cancelled = false;
-		for (SharedWaiterQueue queue : this.sharedQueues.values()) {
-			cancelled |= queue.failPermitBacklog(Waiter.Outcome.failed(FailureReason.REGISTRY_CLOSED, null));
-		}
-		return cancelled;
-	}
-
-	/**
 	 * Keeps cancelling waits that last longer than the limit. Otherwise a background loop
 	 * that waits for a lock held elsewhere would block a destruction callback that joins
 	 * its thread.

@@ -1,6 +1,7 @@
 package io.dlock.internal.core;
 
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
@@ -15,8 +16,8 @@ import org.slf4j.LoggerFactory;
  * interrupt ends the grace period but not the remaining steps, because locks would stay
  * taken, and is restored afterwards.
  * <p>
- * Waiters are admitted during the first half of the grace period. The second half is
- * reserved for the work that has started by then.
+ * There is one rule: reject the waiters that hold nothing, wait for the holders, and stop
+ * them when the grace period ends.
  */
 final class GracefulShutdown {
 
@@ -46,8 +47,8 @@ final class GracefulShutdown {
 
 	private boolean interrupted;
 
-	/** Whether a waiter has been rejected in the second half of the grace period. */
-	private volatile boolean backlogRejected;
+	/** A snapshot, because waiters are checked while their state machine is locked. */
+	private volatile List<HeldLease> holders = List.of();
 
 	/**
 	 * Starts the grace period.
@@ -68,39 +69,26 @@ final class GracefulShutdown {
 	}
 
 	/**
-	 * Waits for the work in progress, cancels the current waiters, and ends the leases of
-	 * work that outlasts the grace period. The session stays open.
+	 * Applies the rule, and then makes locks available again for destruction callbacks.
 	 */
 	void finishWork() {
-		awaitWorkInProgress();
-		this.locks.cancelWaiters((waiter) -> true);
-		// A waiter may have been granted its lock just before it was cancelled.
-		awaitWorkDuringGracePeriod();
-		if (this.interrupted || System.nanoTime() - this.gracePeriodEnd >= 0) {
-			leasesInUse().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
-			awaitStoppedWork();
-		}
-		// Destruction callbacks run on this thread. Other threads are admitted again only
-		// if there was no backlog, which would start work for which no time is left.
-		this.locks.rejectWaiters((waiter) -> this.backlogRejected && waiter.threadId() != this.shutdownThreadId
-				&& !waiter.isNestedIn(List.of()));
+		awaitHolders();
+		stopHolders(leasesInUse());
+		this.locks.rejectWaiters((waiter) -> false);
 		await(this.events::isIdle);
 		this.locks.limitWaits(Math.max(this.gracePeriod.toNanos(), this.timeout.toNanos()));
 		restoreInterrupt();
 	}
 
 	/**
-	 * Waits for the work in progress, ends all remaining leases, waits for the store and
-	 * the listeners, and closes the session.
+	 * Applies the rule, ends all remaining leases, waits for the store and the listeners,
+	 * and closes the session.
 	 * @param closeSession the last step, which runs before an interrupt is restored
 	 */
 	void stop(Runnable closeSession) {
-		awaitWorkInProgress();
+		awaitHolders();
 		this.locks.close();
-		// A waiter may have been granted its lock just before it was cancelled.
-		awaitWorkDuringGracePeriod();
-		this.locks.leases().forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
-		awaitStoppedWork();
+		stopHolders(this.locks.leases());
 		await(this.releases::isIdle);
 		awaitJobOutcomes();
 		if (this.releases.hasPendingLeases()) {
@@ -145,56 +133,38 @@ final class GracefulShutdown {
 			.toList();
 	}
 
-	/** Also stops work that has continued after losing its permit. */
-	private void awaitStoppedWork() {
+	private void awaitHolders() {
+		this.holders = leasesInUse();
+		this.locks.rejectWaiters((waiter) -> !waiter.isNestedIn(this.holders));
+		if (!isWorkFinished() && !this.gracePeriod.isZero()) {
+			logger.info("Graceful shutdown is waiting up to {} s for these locks to be released: {}",
+					this.gracePeriod.toSeconds(),
+					this.holders.stream()
+						.map((lease) -> "'%s' (%s)".formatted(lease.key(), lease.acquiredBy()))
+						.toList());
+		}
+		awaitWorkDuringGracePeriod();
+		this.locks.cancelWaiters((waiter) -> true);
+		// A nested waiter can outlive its caller, and may have just been granted its
+		// lock.
+		awaitWorkDuringGracePeriod();
+	}
+
+	private void awaitWorkDuringGracePeriod() {
+		await(() -> this.interrupted || isWorkFinished(), this.gracePeriodEnd);
+	}
+
+	private void stopHolders(Collection<HeldLease> leases) {
+		leases.forEach((lease) -> lease.endAtShutdown(this.shutdownThreadId));
+		// Work continues after losing its permit, so it has to be stopped separately.
 		leasesInUse().forEach((lease) -> this.locks.permits().stop(lease, LossReason.SHUTDOWN));
 		await(this::isWorkFinished);
 	}
 
+	/** Refreshes the holders, and returns whether there are none. */
 	private boolean isWorkFinished() {
-		return leasesInUse().isEmpty();
-	}
-
-	private void logWorkInProgress() {
-		List<String> descriptions = leasesInUse().stream()
-			.map((lease) -> "'%s' (%s)".formatted(lease.key(), lease.acquiredBy()))
-			.toList();
-		if (!this.gracePeriod.isZero() && !descriptions.isEmpty()) {
-			logger.info("Graceful shutdown is waiting up to {} s for these locks to be released: {}",
-					this.gracePeriod.toSeconds(), descriptions);
-		}
-	}
-
-	private void awaitWorkInProgress() {
-		logWorkInProgress();
-		if (!this.interrupted) {
-			await(this::isWorkFinished, this.gracePeriodEnd - this.gracePeriod.toNanos() / 2);
-		}
-		// A snapshot, because waiters are checked while their state machine is locked.
-		List<HeldLease> inUse = leasesInUse();
-		if (!inUse.isEmpty()) {
-			this.locks.rejectWaiters((waiter) -> rejectIfNewWork(waiter, inUse));
-			// Calls that each hold a lock of their own can still form a long backlog for
-			// a semaphore. They count as nested, but would start work until the very end.
-			if (this.locks.cancelPermitBacklog()) {
-				this.backlogRejected = true;
-			}
-			awaitWorkDuringGracePeriod();
-		}
-	}
-
-	private boolean rejectIfNewWork(Waiter waiter, List<HeldLease> inUse) {
-		if (waiter.isNestedIn(inUse)) {
-			return false;
-		}
-		this.backlogRejected = true;
-		return true;
-	}
-
-	private void awaitWorkDuringGracePeriod() {
-		if (!this.interrupted) {
-			await(this::isWorkFinished, this.gracePeriodEnd);
-		}
+		this.holders = leasesInUse();
+		return this.holders.isEmpty();
 	}
 
 	private void await(BooleanSupplier condition) {

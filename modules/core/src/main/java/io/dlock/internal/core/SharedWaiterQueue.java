@@ -10,7 +10,6 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 import io.dlock.FailureReason;
-import io.dlock.LockKind;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -133,18 +132,6 @@ final class SharedWaiterQueue implements Waiter.Queue {
 				}
 			}
 		});
-	}
-
-	/**
-	 * Fails the waiters for permits that have not been submitted. Readers keep waiting,
-	 * because they can all run at once.
-	 * @return whether there were any
-	 */
-	boolean failPermitBacklog(Waiter.Outcome outcome) {
-		Predicate<Waiter> needsPermit = (waiter) -> waiter.definition().kind() == LockKind.SEMAPHORE;
-		boolean found = waiters().stream().anyMatch(needsPermit);
-		failWaiters(needsPermit, outcome);
-		return found;
 	}
 
 	private boolean remove(Waiter waiter) {

@@ -137,10 +137,6 @@ final class Waiter {
 		return this.threadName;
 	}
 
-	long threadId() {
-		return this.threadId;
-	}
-
 	/** Returns whether the caller runs in a locked call or uses one of the leases. */
 	boolean isNestedIn(List<HeldLease> leases) {
 		return this.createdInCall || leases.stream().anyMatch((lease) -> lease.isUsedBy(this.threadId));

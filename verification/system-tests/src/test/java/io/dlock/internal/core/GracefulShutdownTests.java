@@ -7,6 +7,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 
 import io.dlock.DistributedLock;
 import io.dlock.DistributedSemaphore;
@@ -17,7 +18,6 @@ import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.reactive.ReactiveLocks;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
@@ -26,12 +26,11 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;
 
 /**
- * Tests for the waiters that a {@link GracefulShutdown} admits. The grace period is
- * measured in real time.
+ * Tests for the waiters that a {@link GracefulShutdown} admits.
  */
 class GracefulShutdownTests {
 
-	private static final Duration GRACE_PERIOD = Duration.ofSeconds(6);
+	private static final Duration GRACE_PERIOD = Duration.ofHours(1);
 
 	private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
@@ -59,18 +58,6 @@ class GracefulShutdownTests {
 	}
 
 	@Test
-	void waiterKeepsWaitingInFirstHalfOfGracePeriod() throws Exception {
-		Lease work = this.busy.acquire();
-		CompletableFuture<Lease> waiter = this.busy.acquireAsync();
-		Future<?> shutdown = this.shutdownThread.submit(() -> this.registry.finishWork(Duration.ofHours(1), TIMEOUT));
-		await().during(Duration.ofMillis(100)).until(() -> !waiter.isDone());
-		waiter.cancel(false);
-		work.close();
-		shutdown.get();
-	}
-
-	@Test
-	@Tag("slow")
 	void backlogIsRejectedWhileAdmittedWorkCanStillFinish() throws Exception {
 		Lease work = this.worker.submit(() -> this.busy.acquire()).get();
 		Future<?> shutdown = beginShutdownAndAwaitRejection(() -> this.registry.finishWork(GRACE_PERIOD, TIMEOUT));
@@ -78,13 +65,10 @@ class GracefulShutdownTests {
 		assertThat(work.isValid()).isTrue();
 		work.close();
 		shutdown.get();
-		assertThatExceptionOfType(LockRegistryClosedException.class).as("the backlog cannot resume")
-			.isThrownBy(this.free::tryLock);
-		assertThat(this.shutdownThread.submit(() -> this.free.call(() -> "destroyed")).get()).isEqualTo("destroyed");
+		assertThat(this.free.call(() -> "destroyed")).isEqualTo("destroyed");
 	}
 
 	@Test
-	@Tag("slow")
 	void workInProgressCanStillAcquireNestedLocks() throws Exception {
 		Lease work = this.worker.submit(() -> this.busy.acquire()).get();
 		CompletableFuture<Void> proceed = new CompletableFuture<>();
@@ -101,34 +85,28 @@ class GracefulShutdownTests {
 		shutdown.get();
 	}
 
-	/** Each call has its own lock, as with a lock and a permit on the same method. */
 	@Test
-	@Tag("slow")
-	void nestedBacklogOfSemaphoreIsRejected() throws Exception {
+	void holderCanFanOutThroughItsLease() throws Exception {
 		DistributedSemaphore semaphore = this.registry.obtainSemaphore("model", 1);
-		Permit work = this.worker.submit(() -> semaphore.acquire()).get();
-		CompletableFuture<String> first = callWithLockAndPermit("order:1", semaphore);
-		CompletableFuture<String> second = callWithLockAndPermit("order:2", semaphore);
-		Future<?> shutdown = this.shutdownThread.submit(() -> this.registry.stop(GRACE_PERIOD, TIMEOUT));
-		assertThatExceptionOfType(ExecutionException.class).isThrownBy(second::get)
-			.withCauseInstanceOf(LockRegistryClosedException.class);
+		Lease work = this.worker.submit(() -> this.busy.acquire()).get();
+		Future<?> shutdown = beginShutdownAndAwaitRejection(() -> this.registry.finishWork(GRACE_PERIOD, TIMEOUT));
+		assertThatExceptionOfType(LockRegistryClosedException.class).isThrownBy(semaphore::tryAcquire);
+		assertThat(work.call(() -> semaphore.call(() -> "done"))).isEqualTo("done");
 		work.close();
-		assertThat(first.get()).isEqualTo("done");
 		shutdown.get();
 	}
 
 	@Test
-	@Tag("slow")
 	void workInProgressKeepsWaitingBehindRejectedBacklog() throws Exception {
 		DistributedSemaphore semaphore = this.registry.obtainSemaphore("model", 1);
 		Permit work = this.worker.submit(() -> semaphore.acquire()).get();
 		List<CompletableFuture<Permit>> backlog = List.of(semaphore.acquireAsync(), semaphore.acquireAsync());
-		CompletableFuture<String> nested = callWithLockAndPermit("order:1", semaphore);
+		List<CompletableFuture<String>> nested = List.of(callWithLockAndPermit("order:1", semaphore),
+				callWithLockAndPermit("order:2", semaphore));
 		Future<?> shutdown = this.shutdownThread.submit(() -> this.registry.stop(GRACE_PERIOD, TIMEOUT));
 		await().until(() -> backlog.stream().allMatch(CompletableFuture::isCompletedExceptionally));
-		await().during(Duration.ofMillis(100)).until(() -> !nested.isDone());
 		work.close();
-		assertThat(nested.get()).isEqualTo("done");
+		assertThat(nested).extracting(CompletableFuture::join).containsOnly("done");
 		shutdown.get();
 	}
 
@@ -143,7 +121,7 @@ class GracefulShutdownTests {
 
 	/** A destruction callback may hand its work to another thread. */
 	@Test
-	void withoutBacklogEveryThreadCanLockAfterGracePeriod() throws Exception {
+	void everyThreadCanLockAfterGracePeriod() throws Exception {
 		Lease work = this.worker.submit(() -> this.busy.acquire()).get();
 		this.registry.finishWork(Duration.ofMillis(20), Duration.ofMillis(10));
 		assertThat(work.isValid()).isFalse();
@@ -156,7 +134,7 @@ class GracefulShutdownTests {
 	private Future<?> beginShutdownAndAwaitRejection(Runnable step) throws Exception {
 		CompletableFuture<Lease> waiter = this.shutdownThread.submit(() -> this.busy.acquireAsync()).get();
 		Future<?> shutdown = this.shutdownThread.submit(step);
-		assertThatExceptionOfType(ExecutionException.class).isThrownBy(waiter::get)
+		assertThatExceptionOfType(ExecutionException.class).isThrownBy(() -> waiter.get(1, TimeUnit.MINUTES))
 			.withCauseInstanceOf(LockRegistryClosedException.class);
 		return shutdown;
 	}
