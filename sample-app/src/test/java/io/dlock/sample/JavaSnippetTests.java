@@ -133,12 +133,15 @@ class JavaSnippetTests {
 			import org.springframework.dao.ConcurrencyFailureException;
 			import org.springframework.http.HttpStatus;
 			import org.springframework.integration.redis.util.RedisLockRegistry;
+			import org.springframework.kafka.annotation.KafkaListener;
+			import org.springframework.kafka.listener.DefaultErrorHandler;
 			import org.springframework.modulith.events.*;
 			import org.springframework.resilience.annotation.Retryable;
 			import org.springframework.scheduling.annotation.*;
 			import org.springframework.scheduling.support.CronTrigger;
 			import org.springframework.test.context.bean.override.mockito.MockitoBean;
 			import org.springframework.transaction.annotation.Transactional;
+			import org.springframework.util.backoff.*;
 			import org.springframework.web.bind.annotation.*;
 			import org.springframework.test.context.*;
 			import org.testcontainers.containers.GenericContainer;
