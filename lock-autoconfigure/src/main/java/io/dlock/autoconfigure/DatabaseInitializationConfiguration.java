@@ -4,6 +4,7 @@ import io.dlock.internal.lifecycle.DatabasePrerequisite;
 import io.dlock.internal.lifecycle.StorePrerequisite;
 
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.sql.init.dependency.DependsOnDatabaseInitialization;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -16,6 +17,7 @@ import org.springframework.context.annotation.Configuration;
  * callback may inject it. Spring Boot records them as dependencies of this class instead.
  */
 @Configuration(proxyBeanMethods = false)
+@ConditionalOnClass(name = JdbcStoreConfiguration.STORE_CLASS)
 @DependsOnDatabaseInitialization
 class DatabaseInitializationConfiguration {
 

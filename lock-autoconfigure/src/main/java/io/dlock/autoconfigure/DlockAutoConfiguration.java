@@ -95,7 +95,7 @@ public final class DlockAutoConfiguration {
 			ObjectProvider<RegistryLifecycle> lifecycle, ConfigurableApplicationContext context) {
 		TestRegistry test = testRegistry.getIfAvailable();
 		DefaultLockRegistry registry = (test != null) ? test.registry()
-				: new DefaultLockRegistry(store(stores, properties), settings, List.of(events::dispatch));
+				: new DefaultLockRegistry(store(stores, properties, context), settings, List.of(events::dispatch));
 		// The lifecycle depends on the registry, so it may not exist when the first lock
 		// is requested.
 		registry.setOnDemandStarter(() -> RegistryLifecycle.openOnDemand(lifecycle, context));
@@ -113,8 +113,15 @@ public final class DlockAutoConfiguration {
 		return engine.registry();
 	}
 
-	private static LockStore store(ObjectProvider<LockStore> stores, DlockProperties properties) {
+	private static LockStore store(ObjectProvider<LockStore> stores, DlockProperties properties,
+			ApplicationContext context) {
 		return stores.getIfAvailable(() -> {
+			// Present if the JDBC store is selected and its module is on the classpath.
+			if (context.containsLocalBean(DatabaseInitializationConfiguration.class.getName())) {
+				throw DlockProperties.invalid("store", properties.store(),
+						"The JDBC store needs HikariCP and Spring Boot's JDBC support."
+								+ " To use another pool, keep com.zaxxer:HikariCP on the classpath and set spring.datasource.type.");
+			}
 			String starter = (properties.store() == null)
 					? "dlock-spring-boot-starter for Redis or dlock-spring-boot-starter-jdbc for a database"
 					: (properties.store() == Store.JDBC) ? "dlock-spring-boot-starter-jdbc"

@@ -133,6 +133,14 @@ class DlockAutoConfigurationTests {
 	}
 
 	@Test
+	void startupWithJdbcStoreWhenHikariIsMissingNamesIt() {
+		ApplicationContextRunner runner = withoutModules(RedisLockStore.class, HikariDataSource.class);
+		for (ApplicationContextRunner variant : List.of(runner, runner.withPropertyValues("dlock.store=jdbc"))) {
+			variant.run((context) -> DlockPropertiesTests.assertFailure(context, "HikariCP", "spring.datasource.type"));
+		}
+	}
+
+	@Test
 	void storePropertySelectsStore() {
 		for (String store : List.of("memory", "MEMORY")) {
 			withStore(store).run((context) -> assertThat(context).hasSingleBean(InMemoryLocks.class)
