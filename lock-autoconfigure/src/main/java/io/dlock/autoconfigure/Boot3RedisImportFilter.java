@@ -12,12 +12,14 @@ import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.BeanFactoryAware;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.boot.SpringBootVersion;
 import org.springframework.boot.autoconfigure.AutoConfigurationImportFilter;
 import org.springframework.boot.autoconfigure.AutoConfigurationMetadata;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.EnvironmentAware;
 import org.springframework.core.env.Environment;
+import org.springframework.util.Assert;
 import org.springframework.util.ClassUtils;
 
 /**
@@ -58,11 +60,22 @@ class Boot3RedisImportFilter implements AutoConfigurationImportFilter, Environme
 
 	@Override
 	public boolean[] match(@Nullable String[] classNames, AutoConfigurationMetadata metadata) {
+		checkSpringBootVersion();
 		boolean[] matches = new boolean[classNames.length];
 		for (int i = 0; i < classNames.length; i++) {
 			matches[i] = !AUTO_CONFIGURATION.equals(classNames[i]) || keepsAutoConfiguration();
 		}
 		return matches;
+	}
+
+	/**
+	 * Rejects the versions that lack classes which dlock needs. The check is here because
+	 * every version calls its filters before it loads an auto-configuration.
+	 */
+	private static void checkSpringBootVersion() {
+		String version = String.valueOf(SpringBootVersion.getVersion());
+		Assert.state(!version.matches("(2|3\\.[0-3])\\..*"),
+				() -> "dlock requires Spring Boot 3.5 or 4, but found " + version + ". Upgrade Spring Boot");
 	}
 
 	private boolean keepsAutoConfiguration() {
@@ -78,7 +91,7 @@ class Boot3RedisImportFilter implements AutoConfigurationImportFilter, Environme
 		}
 		String reason = reasonToKeep(environment, beanFactory);
 		if (reason != null) {
-			logger.info("Spring Boot's Redis auto-configuration stays enabled because {}", reason);
+			logger.debug("Spring Boot's Redis auto-configuration stays enabled because {}", reason);
 			return true;
 		}
 		logger.info(

@@ -25,10 +25,12 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.mockito.MockedStatic;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.beans.factory.support.RootBeanDefinition;
+import org.springframework.boot.SpringBootVersion;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
@@ -58,6 +60,7 @@ import org.springframework.stereotype.Component;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.mockStatic;
 
 /**
  * Tests that configuration mistakes are reported and that dlock stays out of the way
@@ -245,16 +248,26 @@ class StarterConventionsTests {
 		assertThat(keepsBoot3Redis(Job.class, "dlock.host=locks", "spring.data.redis.host=cache")).isTrue();
 		assertThat(keepsBoot3Redis(Job.class, "dlock.host=locks", "spring.cache.type=redis")).isTrue();
 		assertThat(keepsBoot3Redis(TemplateUser.class, "dlock.host=locks")).isTrue();
-		assertThat(output).contains("Skipped Spring Boot's Redis auto-configuration",
-				"stays enabled because spring.data.redis.* is set");
+		assertThat(output).contains("Skipped Spring Boot's Redis auto-configuration").doesNotContain("stays enabled");
 	}
 
 	@Test
 	void boot3RedisDecisionIsLoggedOnce(CapturedOutput output) {
-		Boot3RedisImportFilter filter = boot3Filter(Job.class);
-		assertThat(keepsRedis(filter)).isTrue();
-		assertThat(keepsRedis(filter)).isTrue();
-		assertThat(output).containsOnlyOnce("stays enabled because");
+		Boot3RedisImportFilter filter = boot3Filter(Job.class, "dlock.host=locks");
+		assertThat(keepsRedis(filter)).isFalse();
+		assertThat(keepsRedis(filter)).isFalse();
+		assertThat(output).containsOnlyOnce("Skipped Spring Boot's Redis auto-configuration");
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "2.7.18", "3.0.0", "3.3.13" })
+	void startupOnOldSpringBootNamesSupportedVersions(String version) {
+		try (MockedStatic<SpringBootVersion> boot = mockStatic(SpringBootVersion.class)) {
+			boot.when(SpringBootVersion::getVersion).thenReturn(version);
+			new ApplicationContextRunner().withUserConfiguration(AllAutoConfigurations.class)
+				.withPropertyValues("dlock.store=memory")
+				.run((context) -> assertThat(context).getFailure().hasMessageContainingAll("3.5 or 4", version));
+		}
 	}
 
 	private boolean keepsBoot3Redis(Class<?> beanType, String... properties) {
