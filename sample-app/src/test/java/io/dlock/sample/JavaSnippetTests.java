@@ -36,6 +36,7 @@ class JavaSnippetTests {
 			abstract class Shop {
 				LockRegistry locks;
 				Order order;
+				org.springframework.data.repository.CrudRepository<Order, Long> orders;
 				String tenant;
 				Store store;
 				Imports imports;
@@ -53,7 +54,7 @@ class JavaSnippetTests {
 				Job invoicesJob;
 				FailedEventPublications failedEvents;
 
-				record Order(long id) { }
+				record Order(long id) { void markShipped() { } }
 				record Receipt(long id) { }
 				interface Store {
 					void save(Order order, long fencingToken);
