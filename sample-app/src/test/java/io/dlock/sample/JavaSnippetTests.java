@@ -35,6 +35,7 @@ class JavaSnippetTests {
 	private static final String SHOP = """
 			abstract class Shop {
 				LockRegistry locks;
+				Executor executor;
 				Order order;
 				org.springframework.data.repository.CrudRepository<Order, Long> orders;
 				String tenant;
