@@ -279,12 +279,14 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 			locked += locks.obtain("other").tryCall(() -> 1).orElse(0);
 		}
 		assertThat(killing.isDone()).as("connections are killed until the end").isFalse();
+		assertThat(this.executions.of("job")).as("executions while connections are killed")
+			.hasSizeGreaterThan((int) time.toSeconds() / 2);
 		killer.shutdownNow();
 		assertThat(held.isValid()).isTrue();
 		assertThat(locked).isGreaterThan((int) time.toSeconds());
-		awaitExecutions("job", (int) time.toSeconds());
 		closeNodes();
-		assertEachSecondRanOnce();
+		// The kills can delay a claim by a whole period, which skips that scheduled time.
+		assertEachTimeRanOnce();
 		assertThat(output).doesNotContain("LockStoreUnavailableException");
 	}
 

@@ -4,11 +4,11 @@ package io.dlock.annotation;
  * Determines what happens to the executions of a {@link SingletonJob} that were missed
  * because no instance was running at their scheduled time.
  * <p>
- * The policy applies to methods that are annotated with a cron schedule. A job with a
- * fixed rate or delay always runs once after startup if its period has elapsed. An
- * execution that a running instance could not start, for example during an outage of the
- * store, is delayed rather than missed. Executions that were due while the job was paused
- * never run.
+ * The policy applies to cron schedules, but not to a custom trigger. A job with a fixed
+ * rate or delay always runs once after startup if its period has elapsed. An execution
+ * that a running instance could not start, for example during an outage of the store, is
+ * delayed rather than missed. Executions that were due while the job was paused never
+ * run.
  *
  * @since 0.1.0
  * @see SingletonJob#misfire()

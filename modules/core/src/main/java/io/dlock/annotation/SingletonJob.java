@@ -26,17 +26,21 @@ import org.springframework.core.annotation.AliasFor;
  * A failed execution is retried only if {@link #maxRetries()} is set, and an execution
  * that is due while the store is unavailable is delayed.
  * {@link io.dlock.context.CurrentJob} provides the scheduled time and the attempt.
+ * <p>
+ * Annotate the task itself: the {@code @Scheduled} method, or the {@code run()} method of
+ * a {@link Runnable} bean that a {@code SchedulingConfigurer} registers. Retries, late
+ * executions and manual executions repeat that task. If any other recurring task calls a
+ * job that has no parameters, the call throws an {@link IllegalStateException}.
  *
  * <h2>Direct calls</h2>
  * <p>
- * A call is <em>direct</em> if it has arguments, or if it does not originate from a
- * {@code @Scheduled} method or a {@code ScheduledTaskRegistrar} task. It runs whenever
- * the lock is free. If the lock is held, the call is skipped: a
- * {@link io.dlock.event.LockFailedEvent} is published, and the call returns {@code null},
- * an empty {@link java.util.Optional} or a future completed with {@code null}. If the
- * store is unavailable, the call throws a {@link io.dlock.LockStoreUnavailableException}.
- * For calls that must not be skipped, such as those of a message listener, use
- * {@link WithLock}.
+ * A call is <em>direct</em> if it has arguments, or if it comes from another job, from a
+ * one-time task or from outside a scheduled task. It runs whenever the lock is free. If
+ * the lock is held, the call is skipped: a {@link io.dlock.event.LockFailedEvent} is
+ * published, and the call returns {@code null}, an empty {@link java.util.Optional} or a
+ * future completed with {@code null}. If the store is unavailable, the call throws a
+ * {@link io.dlock.LockStoreUnavailableException}. For calls that must not be skipped,
+ * such as those of a message listener, use {@link WithLock}.
  *
  * <h2>Lock lifetime</h2>
  * <p>

@@ -89,15 +89,16 @@ class ExecutionPathTests {
 	}
 
 	@Test
-	void retryAndManualRunOfJobCalledByScheduledMethodUseItsScheduler() {
-		this.runner.withUserConfiguration(CalledJob.class, Caller.class).run((context) -> {
+	void retryAndManualRunUseSchedulerOfJob() {
+		this.runner.withUserConfiguration(RetriedJob.class).run((context) -> {
 			List<String> log = context.getBean(Scheduling.class).log;
 			await().until(() -> log.contains("threadPerTask handled no paper"));
 			assertThat(log).containsSubsequence("attempt 1 as threadPerTask", "attempt 2 as threadPerTask",
 					"observed job", "threadPerTask handled no paper");
 			JobOperations jobs = context.getBean(JobOperations.class);
-			await().ignoreExceptions().until(() -> jobs.start("called", "ann").isPresent());
-			await().untilAsserted(() -> assertThat(log).filteredOn("observed job"::equals).hasSizeGreaterThan(1));
+			await().ignoreExceptions().until(() -> jobs.start("retried", "ann").isPresent());
+			await().untilAsserted(() -> assertThat(log).filteredOn("observed job"::equals).hasSizeGreaterThan(2));
+			await().untilAsserted(() -> assertThat(log).filteredOn("attempt 1 as threadPerTask"::equals).hasSize(2));
 			assertThat(log).filteredOn((entry) -> entry.startsWith("attempt"))
 				.allMatch((entry) -> entry.endsWith("as threadPerTask"));
 		});
@@ -258,24 +259,13 @@ class ExecutionPathTests {
 
 	}
 
-	static class CalledJob extends LoggingJob {
+	static class RetriedJob extends LoggingJob {
 
-		@SingletonJob(name = "called", maxRetries = 1)
+		@SingletonJob(name = "retried", maxRetries = 1, retryDelay = "10ms")
+		@Scheduled(fixedRateString = "1h", scheduler = "threadPerTask")
 		void job() {
 			log("attempt " + CurrentJob.attempt() + " as " + tenant.get());
 			throw new IllegalStateException("no paper");
-		}
-
-	}
-
-	static class Caller {
-
-		@Autowired
-		private CalledJob job;
-
-		@Scheduled(fixedRate = 10_000, scheduler = "threadPerTask")
-		void call() {
-			this.job.job();
 		}
 
 	}

@@ -90,13 +90,6 @@ class ReactiveJobTests {
 	}
 
 	@Test
-	void jobThatScheduledCodeCallsIsRetried() {
-		start(Caller.class, CalledJob.class);
-		awaitLatest(State.SUCCEEDED);
-		assertThat(this.work.attempts).extracting(Attempt::number).containsExactly(1, 2);
-	}
-
-	@Test
 	void blockingJobInsideReactiveJobDoesNotAdoptItsSchedule() {
 		start(OuterJob.class, InnerJob.class);
 		await().until(() -> this.work.attempts.size() == 2);
@@ -288,27 +281,6 @@ class ReactiveJobTests {
 		@Scheduled(fixedDelay = 50)
 		Mono<Void> run() {
 			return this.work.untilFinished();
-		}
-
-	}
-
-	static class CalledJob extends Job {
-
-		@SingletonJob(name = "job", maxRetries = 1, retryDelay = "10ms")
-		Mono<Void> run() {
-			return this.work.failingOnce();
-		}
-
-	}
-
-	static class Caller {
-
-		@Autowired
-		CalledJob job;
-
-		@Scheduled(fixedRateString = "1h")
-		Mono<Void> tick() {
-			return this.job.run();
 		}
 
 	}

@@ -53,7 +53,7 @@ class UnsupportedSpringVersionTests {
 	@Test
 	void reactiveJobsRunOncePerScheduledTimeWhenTasksHaveNoName(CapturedOutput output) throws Exception {
 		assertThat(run(RenamingClassLoader.TASK_NAME, ReactiveJobs.class)).isEqualTo(List.of("reactive"));
-		assertThat(output).contains("cannot identify the reactive @Scheduled methods of Spring Framework");
+		assertThat(output).contains("Job 'reactive' was not recognized in its task");
 	}
 
 	private static Object run(Map<String, List<String>> renamed, Class<?> jobs) throws Exception {

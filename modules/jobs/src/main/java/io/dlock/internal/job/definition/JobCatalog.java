@@ -1,26 +1,27 @@
 package io.dlock.internal.job.definition;
 
-import io.dlock.annotation.SingletonJob;
-import org.springframework.aop.Pointcut;
-import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
 import java.lang.reflect.Method;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 
+import io.dlock.annotation.SingletonJob;
 import io.dlock.internal.aop.BeanIntrospector;
 import io.dlock.internal.aop.LockAnnotationBeanPostProcessor;
 import io.dlock.internal.aop.LockAttributeSource;
-import io.dlock.internal.aop.ReactiveMethods;
 import io.dlock.internal.aop.LockInterceptor;
-import java.util.stream.Stream;
+import io.dlock.internal.aop.ReactiveMethods;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.Advisor;
+import org.springframework.aop.Pointcut;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
 import org.springframework.beans.factory.NamedBean;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.core.Ordered;
@@ -66,7 +67,15 @@ public final class JobCatalog implements BeanPostProcessor, Ordered {
 				return job;
 			}
 		}
-		return find(AopProxyUtils.getSingletonTarget(bean), method);
+		// The target of a lazy or scoped proxy is only created if it has the job.
+		boolean annotated = JOB_METHODS.getMethodMatcher().matches(method, AopUtils.getTargetClass(bean));
+		try {
+			return find(annotated ? proxy.getTargetSource().getTarget() : AopProxyUtils.getSingletonTarget(bean),
+					method);
+		}
+		catch (Exception ex) {
+			throw new IllegalStateException("Failed to obtain the bean of a scheduled @SingletonJob method", ex);
+		}
 	}
 
 	/**

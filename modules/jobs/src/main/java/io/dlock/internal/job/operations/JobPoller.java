@@ -15,9 +15,11 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 import io.dlock.internal.job.definition.JobDefinition;
+import io.dlock.internal.job.execution.ExecutionClaimer;
 import io.dlock.internal.job.scheduling.JobTask;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
 
@@ -74,7 +76,8 @@ public final class JobPoller implements AutoCloseable {
 			return;
 		}
 		logUnprotectedMethods();
-		logUnscheduledJobs();
+		logJobsWithoutSchedule();
+		logInactiveSchedules();
 		if (this.operations.isSchedulingEnabled() && !jobNames().isEmpty()) {
 			ScheduledFuture<?> unused = this.executor.scheduleWithFixedDelay(this::poll, 0,
 					JobTask.POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
@@ -89,13 +92,27 @@ public final class JobPoller implements AutoCloseable {
 		}
 	}
 
-	private void logUnscheduledJobs() {
-		List<JobDefinition> unscheduled = this.operations.findUnscheduled();
+	private void logJobsWithoutSchedule() {
+		List<JobDefinition> jobs = this.operations.findUnscheduled()
+			.filter((job) -> !job.hasScheduledAnnotation())
+			.toList();
+		if (!jobs.isEmpty()) {
+			logger.atLevel(this.operations.hasOtherTasks() ? Level.WARN : Level.INFO)
+				.log("These jobs have no task of their own, and fail if a recurring task calls them: {}. {}", jobs,
+						ExecutionClaimer.SCHEDULING_ADVICE);
+		}
+	}
+
+	private void logInactiveSchedules() {
+		List<JobDefinition> unscheduled = this.operations.findUnscheduled()
+			.filter(JobDefinition::hasScheduledAnnotation)
+			.toList();
 		if (unscheduled.isEmpty()) {
 			return;
 		}
 		if (this.operations.isSchedulingEnabled()) {
-			logger.info("The cron expression is '-', so these jobs are not scheduled on this instance: {}",
+			logger.info(
+					"These jobs are not scheduled on this instance, probably because their cron expression is '-': {}",
 					unscheduled);
 		}
 		else {
