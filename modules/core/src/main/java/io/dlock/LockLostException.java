@@ -6,7 +6,8 @@ import java.util.Locale;
 /**
  * Thrown when a lock was lost before its holder released it, which means that part of the
  * work may have run without mutual exclusion. Changes that have already been committed
- * remain in effect, so retry the operation only if it is idempotent.
+ * remain in effect, so retry the operation only if it is idempotent. Also thrown when the
+ * work of a {@link Permit} was stopped.
  *
  * @since 0.1.0
  * @see StaleLockException
@@ -30,8 +31,19 @@ public class LockLostException extends LockException {
 	 * @param lostAt the time at which the lease became invalid
 	 */
 	public LockLostException(String key, long fencingToken, LossReason reason, Instant lostAt) {
-		super("Lock '%s' (token %d) was lost at or before %s (%s). Subsequent work was not protected by the lock"
-			.formatted(key, fencingToken, lostAt, reason.name().toLowerCase(Locale.ROOT)));
+		this("Lock '%s' (token %d) was lost at or before %s (%s). Subsequent work was not protected by the lock"
+			.formatted(key, fencingToken, lostAt, reason.name().toLowerCase(Locale.ROOT)), key, reason, lostAt);
+	}
+
+	/**
+	 * Creates an exception with a custom message.
+	 * @param message the detail message
+	 * @param key the key of the lock or semaphore
+	 * @param reason the reason for the loss
+	 * @param lostAt the time of the loss
+	 */
+	public LockLostException(String message, String key, LossReason reason, Instant lostAt) {
+		super(message);
 		this.key = key;
 		this.reason = reason;
 		this.lostAt = lostAt;

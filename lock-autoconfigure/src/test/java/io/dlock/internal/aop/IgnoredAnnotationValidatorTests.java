@@ -43,7 +43,7 @@ class IgnoredAnnotationValidatorTests {
 	void startupWhenLockWouldBeIgnoredFails(Class<?> type) {
 		this.runner.withUserConfiguration(type)
 			.run((context) -> assertThat(context).getFailure()
-				.hasMessageContainingAll("two lock annotations", "(orders)", "(stock)"));
+				.hasMessageContainingAll("two annotations", "(orders)", "(stock)"));
 	}
 
 	@ParameterizedTest
@@ -90,7 +90,7 @@ class IgnoredAnnotationValidatorTests {
 	@ExtendWith(OutputCaptureExtension.class)
 	void startupWhenOverridingJobReplacesKeyLogsWarning(CapturedOutput output) {
 		this.runner.withUserConfiguration(ReplacesJobKey.class).run((context) -> assertThat(context).hasNotFailed());
-		assertThat(output).containsOnlyOnce("the inherited lock is not acquired")
+		assertThat(output).containsOnlyOnce("the inherited key is not acquired")
 			.containsPattern("WARN .*\\(stock\\) .* overrides @SingletonJob\\(orders\\)");
 	}
 

@@ -165,18 +165,6 @@ class ReactiveLockTests {
 	}
 
 	@Test
-	void cancelWhileWaitingForPermitOfSameMethodEndsWaitAndReleasesLock() {
-		Lease holder = this.registry.obtain("model").tryAcquire().orElseThrow();
-		Disposable waiter = this.service.transactionalWithPermit(this.work::mono).subscribe();
-		await().until(() -> isHeld("a") && awaitedLocks() == 1);
-		waiter.dispose();
-		await().until(() -> !isHeld("a") && awaitedLocks() == 0);
-		holder.close();
-		this.service.transactionalWithPermit(Mono::empty).block();
-		assertThat(this.work.started).isFalse();
-	}
-
-	@Test
 	void cancelOfStartedMonoLetsWorkFinishUnderLock() {
 		start(this.service.mono("a", this.work::mono)).dispose();
 		assertThat(this.work.cancelled).isFalse();
@@ -427,14 +415,14 @@ class ReactiveLockTests {
 	}
 
 	@Test
-	void permitOfSameMethodDoesNotHideTransactionFromLock() {
-		assertRunsOnAndRollsBack(this.service.transactionalWithPermit(this.work::mono), "a", StaleLockException.class);
+	void nestedPermitDoesNotHideTransactionFromLock() {
+		assertRunsOnAndRollsBack(this.service.newTransaction(() -> this.service.permit(this.work::mono)), "a",
+				LockLostException.class);
 	}
 
 	@Test
-	void newTransactionWithPermitRunsOnInCallerTransaction() {
-		CompletableFuture<String> result = this.service
-			.inTransaction(this.service.transactionalWithPermit(this.work::mono))
+	void newTransactionRunsOnInCallerTransaction() {
+		CompletableFuture<String> result = this.service.inTransaction(this.service.newTransaction(this.work::mono))
 			.toFuture();
 		revokeAndAssertThatWorkRunsOn("a");
 		this.work.finish();
@@ -645,9 +633,8 @@ class ReactiveLockTests {
 		}
 
 		@WithLock("a")
-		@WithPermit(key = "model", permits = "2")
 		@Transactional(propagation = Propagation.REQUIRES_NEW)
-		Mono<String> transactionalWithPermit(Supplier<Mono<String>> work) {
+		Mono<String> newTransaction(Supplier<Mono<String>> work) {
 			return work.get();
 		}
 

@@ -549,7 +549,7 @@ class TransactionTests {
 	void leakedLockDoesNotAffectLaterRequestOnSameThread(CapturedOutput output) {
 		inRequest(() -> this.locks.obtain("forgotten").lock());
 		assertThat(isHeld("forgotten")).as("held, because the work may still be running").isTrue();
-		assertThat(output).contains("Lock leak detected: 'forgotten'");
+		assertThat(output).contains("Leak detected: the exclusive lock of 'forgotten'");
 		this.testLocks.expire("forgotten");
 		inRequest(() -> inTransaction(this::pay));
 		inRequest(() -> this.locks.obtain("forgotten").call(() -> "done"));

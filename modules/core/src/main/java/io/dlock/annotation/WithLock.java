@@ -63,8 +63,8 @@ import org.springframework.core.annotation.AliasFor;
  * continues after the call, such as {@code Stream}.
  * <p>
  * This annotation can be used as a meta-annotation and on interface methods. A method can
- * have only one lock annotation, in addition to {@link WithPermit}. An overriding method
- * may redeclare it, provided that it keeps all explicit keys and does not change
+ * have only one lock annotation, plus {@link WithPermit} if it is blocking. An overriding
+ * method may redeclare it, provided that it keeps all explicit keys and does not change
  * {@link #shared()}.
  * <p>
  * Durations require a unit, as in {@code 30s}, {@code 5m} or {@code PT30S}. Keys and

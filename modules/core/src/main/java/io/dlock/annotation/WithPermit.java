@@ -30,9 +30,10 @@ import java.lang.annotation.Target;
  * transaction. If the transaction advice of a method surrounds its cache advice, the
  * permit is acquired before both.
  * <p>
- * The annotation can be combined with {@link WithLock} or {@link SingletonJob}, unless
- * both declare the same key. The lock is acquired first, and the call fails if the wait
- * for the permit times out.
+ * A blocking method can also have {@link WithLock} or {@link SingletonJob}, with another
+ * key. The lock is acquired first, and the call fails if the wait for the permit times
+ * out. If the method returns a future or a publisher, or suspends, the combination fails
+ * startup: take the permit inside the work instead.
  * <p>
  * This annotation can be used as a meta-annotation and on interface methods. An
  * overriding method may redeclare it, provided that it does not change

@@ -2,13 +2,20 @@
 
 package io.dlock.coroutines
 
+import io.dlock.LockRegistry
 import io.dlock.annotation.SingletonJob
 import io.dlock.annotation.WithLock
+import io.dlock.annotation.WithPermit
 import io.dlock.autoconfigure.DlockAutoConfiguration
 import io.dlock.context.CurrentLock
+import io.dlock.reactive.ReactiveLocks
 import kotlinx.coroutines.Job
 import kotlinx.coroutines.channels.Channel
 import kotlinx.coroutines.channels.ReceiveChannel
+import kotlinx.coroutines.flow.flowOf
+import kotlinx.coroutines.reactor.awaitSingle
+import kotlinx.coroutines.reactor.mono
+import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
 import org.assertj.core.api.Assertions.assertThatThrownBy
 import org.junit.jupiter.api.Test
@@ -17,6 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource
 import org.springframework.boot.autoconfigure.AutoConfigurations
 import org.springframework.boot.test.context.runner.ApplicationContextRunner
 import org.springframework.stereotype.Component
+import java.time.Duration
 import kotlin.uuid.ExperimentalUuidApi
 import kotlin.uuid.Uuid
 
@@ -34,6 +42,15 @@ class KotlinSignatureTests {
     @ParameterizedTest
     @ValueSource(classes = [ValueClassOverride::class, SuspendingOverride::class])
     fun parameterNameInBridgeMethodFailsStartup(type: Class<*>) = assertRejected(type, "bridge method")
+
+    @ParameterizedTest
+    @ValueSource(classes = [SuspendingWithPermit::class, FlowWithPermit::class])
+    fun lockWithPermitFailsStartup(type: Class<*>) = assertRejected(type, "ReactiveLocks.withPermit")
+
+    @Test
+    fun suspendingFunctionTakesPermitInsideItsWork() = withBean<PermitInsideWork> { bean ->
+        assertThat(runBlocking { bean.heldKeys() }).containsExactlyInAnyOrder("order", "provider")
+    }
 
     @Test
     fun jvmOverloadsFailsStartup() = assertRejected(Overloaded::class.java, "@JvmOverloads")
@@ -92,6 +109,29 @@ class ReturnsJob {
 class SuspendsAndReturnsJob {
     @WithLock
     suspend fun sync() = Job()
+}
+
+@Component
+class SuspendingWithPermit {
+    @WithLock
+    @WithPermit(permits = "2")
+    suspend fun pay() = "paid"
+}
+
+@Component
+class FlowWithPermit {
+    @WithLock
+    @WithPermit(permits = "2")
+    fun payments() = flowOf("paid")
+}
+
+@Component
+class PermitInsideWork(private val locks: LockRegistry) {
+    @WithLock("order")
+    suspend fun heldKeys(): List<String> {
+        val work = mono { locks.leases().map { it.key() } }
+        return ReactiveLocks.withPermit(locks.obtainSemaphore("provider", 2), Duration.ZERO, work).awaitSingle()
+    }
 }
 
 @Component

@@ -1,15 +1,16 @@
 package io.dlock.internal.job.execution;
 
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 
+import io.dlock.DistributedSemaphore;
 import io.dlock.LockRegistry;
 import io.dlock.Permit;
 import io.dlock.annotation.SingletonJob;
-import io.dlock.annotation.WithPermit;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.context.CurrentJob;
 import io.dlock.internal.core.DefaultLockRegistry;
@@ -245,11 +246,14 @@ class ReactiveJobTests {
 
 	static class JobWithPermit extends Job {
 
+		private DistributedSemaphore model;
+
 		private Permit taken;
 
 		@Autowired
 		void takePermit(LockRegistry locks) {
-			this.taken = locks.obtainSemaphore("model", 1).tryAcquire().orElseThrow();
+			this.model = locks.obtainSemaphore("model", 1);
+			this.taken = this.model.tryAcquire().orElseThrow();
 		}
 
 		void releasePermit() {
@@ -257,10 +261,9 @@ class ReactiveJobTests {
 		}
 
 		@SingletonJob("job")
-		@WithPermit(key = "model", permits = "1")
 		@Scheduled(fixedRateString = "1h")
 		Mono<Void> run() {
-			return this.work.untilFinished();
+			return ReactiveLocks.withPermit(this.model, Duration.ofHours(1), this.work.untilFinished());
 		}
 
 	}

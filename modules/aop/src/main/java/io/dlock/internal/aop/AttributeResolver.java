@@ -121,7 +121,7 @@ public final class AttributeResolver {
 		if (maxHold == null) {
 			return options;
 		}
-		Assert.state(!maxHold.isZero(), "maxHold must be positive. To hold the lock without a limit, omit maxHold");
+		Assert.state(!maxHold.isZero(), "maxHold must be positive. For no limit, omit maxHold");
 		return options.withMaxHold(maxHold);
 	}
 

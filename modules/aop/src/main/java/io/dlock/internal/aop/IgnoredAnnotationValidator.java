@@ -49,7 +49,7 @@ public final class IgnoredAnnotationValidator {
 	void validateType(Class<?> type) {
 		MergedAnnotation<Annotation> annotation = findAll(type).findFirst().orElse(null);
 		if (annotation != null) {
-			throw new IllegalStateException("@%s has no effect on type %s. Move @%s to the methods that need the lock"
+			throw new IllegalStateException("@%s has no effect on type %s. Move @%s to the methods that need it"
 				.formatted(annotation.getType().getSimpleName(), type.getName(),
 						annotation.getRoot().getType().getSimpleName()));
 		}
@@ -58,7 +58,7 @@ public final class IgnoredAnnotationValidator {
 	/**
 	 * Rejects an annotated interface method whose implementation is inherited from a
 	 * superclass that does not implement the interface. Spring does not find the
-	 * annotation in that case, so the method would run without its lock.
+	 * annotation in that case, so the annotation would have no effect.
 	 * @param interceptedMethods the methods on which an annotation was found
 	 */
 	void validateInterfaces(Class<?> beanClass, Set<Method> interceptedMethods) {
@@ -83,7 +83,7 @@ public final class IgnoredAnnotationValidator {
 		for (Method method : BeanIntrospector.findMethods(beanClass, this.attributeSource::isIntercepted)) {
 			if (isCallback(method, beanClass, definition)) {
 				throw invalid(method, "Spring invokes lifecycle callbacks without the proxy,"
-						+ " so the method would run without its lock. Use LockRegistry in the callback, or call an"
+						+ " so the annotation would have no effect. Use LockRegistry in the callback, or call an"
 						+ " annotated method of another bean from it");
 			}
 		}
@@ -130,7 +130,7 @@ public final class IgnoredAnnotationValidator {
 				continue;
 			}
 			if (!overridden || effective.getType().equals(WithLock.class)) {
-				throw invalid(method, ("Found two lock annotations, %s and %s, but only"
+				throw invalid(method, ("Found two annotations, %s and %s, but only"
 						+ " one can take effect. Remove one of them. To acquire several locks, list all keys in a single"
 						+ " @WithLock. To take several permits, nest the calls")
 					.formatted(describe(effective), describe(other)));
@@ -138,8 +138,8 @@ public final class IgnoredAnnotationValidator {
 			replaced.add(describe(other));
 		}
 		if (!replaced.isEmpty()) {
-			logger.warn("{} overrides {}, so the inherited lock is not acquired. Use the same key if the two must be"
-					+ " mutually exclusive", describe(effective), String.join(" and ", replaced));
+			logger.warn("{} overrides {}, so the inherited key is not acquired. Use the same key if the two must"
+					+ " share one lock or limit", describe(effective), String.join(" and ", replaced));
 		}
 	}
 

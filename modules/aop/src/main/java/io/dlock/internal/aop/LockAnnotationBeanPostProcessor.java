@@ -142,6 +142,9 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 		}
 		for (Method method : permitMethods) {
 			LockedMethodValidator.validateInterceptable(WithPermit.class, method, targetClass, proxy);
+			if (this.lockSource.findAttribute(beanName, bean, method) != null) {
+				LockedMethodValidator.validateLockWithPermit(method, targetClass);
+			}
 		}
 		return proxy;
 	}

@@ -18,11 +18,6 @@ public interface LockAttribute {
 	/** Returns the name for logs, metrics and the dashboard. */
 	String name();
 
-	/** Whether these are the settings of a permit, which a method can add to its lock. */
-	default boolean isPermit() {
-		return false;
-	}
-
 	/** Whether the method delivers its result through a future. */
 	default boolean returnsFuture() {
 		return CompletionStage.class.isAssignableFrom(method().getReturnType());

@@ -3,6 +3,7 @@ package io.dlock.internal.aop;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -10,6 +11,7 @@ import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.LockedCallable;
 import io.dlock.LossReason;
+import io.dlock.StaleLockException;
 import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.InterruptibleCall;
@@ -59,9 +61,6 @@ public class LockedInvocation {
 	/** Whether the method has returned a future, whose work may still be running. */
 	private volatile boolean asynchronous;
 
-	/** The future for the caller, if the method has returned one. */
-	private volatile @Nullable ResultFuture<?> resultFuture;
-
 	/**
 	 * Creates an invocation.
 	 * @param context the context that the admission has created for this call
@@ -82,11 +81,6 @@ public class LockedInvocation {
 			LeaseControl.of(lease).displayOwnerAs(attribute.toString());
 		}
 		admission.onStop((lease) -> call.stop());
-	}
-
-	/** Returns the settings of the method. */
-	public LockAttribute attribute() {
-		return this.attribute;
 	}
 
 	/** Returns the context that the method sees. */
@@ -114,7 +108,6 @@ public class LockedInvocation {
 	}
 
 	/** Invokes the method, and releases the locks when its work has completed. */
-	@SuppressWarnings("FutureReturnValueIgnored") // The caller receives the future.
 	public @Nullable Object invoke(MethodInvocation invocation) throws Throwable {
 		Object result = null;
 		Throwable failure = null;
@@ -126,12 +119,6 @@ public class LockedInvocation {
 		}
 		if (!this.asynchronous) {
 			finish(failure);
-		}
-		ResultFuture<?> pending = this.resultFuture;
-		if (failure != null && pending != null && this.attribute.isPermit() && !pending.origin.isDone()) {
-			// An exception would hide the running work from the method's lock.
-			pending.failEarly(failure);
-			return pending;
 		}
 		return (failure != null) ? recover(failure) : result;
 	}
@@ -171,45 +158,36 @@ public class LockedInvocation {
 	private <T> CompletableFuture<T> finishWhenComplete(CompletableFuture<T> work) {
 		this.asynchronous = true;
 		this.admission.leases().forEach((lease) -> LeaseControl.of(lease).detachFromThread());
-		ResultFuture<?> permitResult = asResultOfOwnPermit(work);
-		ResultFuture<T> result = new ResultFuture<>(this.attribute,
-				(permitResult != null) ? permitResult.origin : work);
+		CompletableFuture<T> result = new CompletableFuture<>();
 		this.call.onStop(() -> cancel(work, result));
 		result.whenComplete((value, failure) -> {
 			if (result.isCancelled()) {
 				stop();
 			}
 		});
-		work.whenComplete((value, failure) -> {
-			if (failure != null && permitResult != null && permitResult.failedEarly) {
-				// The permit was stopped, but the work still needs these locks.
-				result.failEarly(failure);
-				result.origin.whenComplete((ignored, ex) -> finishAndComplete(result, value, failure));
-			}
-			else {
-				finishAndComplete(result, value, failure);
-			}
+		work.whenComplete((value, workFailure) -> {
+			RuntimeException stopReason = this.admission.stopReason();
+			finishAsync((workFailure != null) ? workFailure : stopReason).thenAccept((failure) -> {
+				if (failure == null) {
+					result.complete(value);
+				}
+				else {
+					result.completeExceptionally(preferLoss(failure, stopReason));
+				}
+			});
 		});
-		this.resultFuture = result;
 		return result;
 	}
 
-	/** Returns the future if it comes from a permit on the same method. */
-	private @Nullable ResultFuture<?> asResultOfOwnPermit(CompletableFuture<?> future) {
-		return (future instanceof ResultFuture<?> nested && nested.attribute.isPermit()
-				&& nested.attribute.method().equals(this.attribute.method())) ? nested : null;
-	}
-
-	@SuppressWarnings("FutureReturnValueIgnored")
-	private <T> void finishAndComplete(CompletableFuture<T> result, T value, @Nullable Throwable workFailure) {
-		finishAsync((workFailure != null) ? workFailure : this.admission.stopReason()).thenAccept((failure) -> {
-			if (failure == null) {
-				result.complete(value);
-			}
-			else {
-				result.completeExceptionally(failure);
-			}
-		});
+	/** Cancelled work can fail with any exception, which must not hide the loss. */
+	private static Throwable preferLoss(Throwable failure, @Nullable RuntimeException stopReason) {
+		Throwable cause = (failure instanceof CompletionException) ? failure.getCause() : failure;
+		boolean reportsLoss = cause instanceof LockLostException || cause instanceof StaleLockException;
+		if (stopReason instanceof LockLostException && !reportsLoss) {
+			stopReason.addSuppressed(failure);
+			return stopReason;
+		}
+		return failure;
 	}
 
 	/**
@@ -218,16 +196,13 @@ public class LockedInvocation {
 	 * running. While a lock is reserved, only the caller's future is therefore failed.
 	 * Work that hangs cannot block waiters forever, because a lost lease is not renewed.
 	 */
-	private void cancel(CompletableFuture<?> work, ResultFuture<?> result) {
+	private void cancel(CompletableFuture<?> work, CompletableFuture<?> result) {
 		RuntimeException leaseFailure = this.admission.stopReason();
-		if (!isAnyLockReserved(lossReason(leaseFailure))) {
+		if (overridesCancel(work) || !isAnyLockReserved(lossReason(leaseFailure))) {
 			work.cancel(true);
 		}
-		else if (overridesCancel(result.origin)) {
-			result.origin.cancel(true);
-		}
 		else if (leaseFailure != null) {
-			result.failEarly(leaseFailure);
+			result.completeExceptionally(leaseFailure);
 		}
 	}
 
@@ -346,33 +321,6 @@ public class LockedInvocation {
 		catch (Throwable ex) {
 			logger.error("{} finished, but its observation could not be stopped", this.attribute, ex);
 		}
-	}
-
-	/**
-	 * The future that the caller receives. If a method has both a lock and a permit, the
-	 * lock's invocation receives this future from the permit's. It uses the original
-	 * future to determine whether the work can be cancelled and when it has ended.
-	 */
-	private static final class ResultFuture<T> extends CompletableFuture<T> {
-
-		private final LockAttribute attribute;
-
-		/** The future that the method itself has returned. */
-		private final CompletableFuture<?> origin;
-
-		private volatile boolean failedEarly;
-
-		ResultFuture(LockAttribute attribute, CompletableFuture<?> origin) {
-			this.attribute = attribute;
-			this.origin = origin;
-		}
-
-		/** Fails the caller although the work is still running. */
-		void failEarly(Throwable failure) {
-			this.failedEarly = true;
-			completeExceptionally(failure);
-		}
-
 	}
 
 }

@@ -13,6 +13,8 @@ import java.util.regex.Pattern;
 import java.util.stream.BaseStream;
 import java.util.stream.Stream;
 
+import io.dlock.annotation.WithPermit;
+
 import org.springframework.aop.support.AopUtils;
 import org.springframework.core.KotlinDetector;
 import org.springframework.core.ReactiveAdapterRegistry;
@@ -82,10 +84,25 @@ public final class LockedMethodValidator {
 		if (!supported) {
 			throw new InvalidLockAnnotationException(annotationType, method,
 					("Return type %s is lazy or asynchronous, so its work"
-							+ " would run after the lock is released. Return a computed value, directly or in a"
-							+ " CompletableFuture, Mono or Flux, or use LockRegistry to acquire the lock"
-							+ " inside the deferred work")
+							+ " would run after the release. Return a computed value, directly or in a"
+							+ " CompletableFuture, Mono or Flux, or use LockRegistry inside the deferred work")
 						.formatted(type));
+		}
+	}
+
+	/**
+	 * Rejects an asynchronous method that has both a lock and a permit. A stopped permit
+	 * fails its result early, which the lock would mistake for the end of the work.
+	 */
+	static void validateLockWithPermit(Method method, Class<?> beanClass) {
+		boolean reactive = ReactiveMethods.isReactive(method);
+		Class<?> type = ResolvableType.forMethodReturnType(method, beanClass).toClass();
+		if (reactive || CompletionStage.class.isAssignableFrom(type)) {
+			String example = reactive ? "ReactiveLocks.withPermit(semaphore, timeout, work)"
+					: "var lease = CurrentLock.lease(); supplyAsync(() -> lease.call(() -> semaphore.call(work)), executor)";
+			throw new InvalidLockAnnotationException(WithPermit.class, method,
+					"An asynchronous method cannot combine it with @WithLock or @SingletonJob. Remove @WithPermit,"
+							+ " and take a permit of LockRegistry.obtainSemaphore inside the work: " + example);
 		}
 	}
 

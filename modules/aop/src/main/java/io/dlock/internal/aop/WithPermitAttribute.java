@@ -29,11 +29,6 @@ record WithPermitAttribute(Method method, String name, KeyTemplate key, int perm
 	}
 
 	@Override
-	public boolean isPermit() {
-		return true;
-	}
-
-	@Override
 	public String observationName() {
 		return "dlock.permit.call";
 	}

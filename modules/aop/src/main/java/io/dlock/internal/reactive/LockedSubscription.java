@@ -1,6 +1,5 @@
 package io.dlock.internal.reactive;
 
-import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -10,8 +9,6 @@ import java.util.concurrent.Executor;
 import io.dlock.DistributedLock;
 import io.dlock.DistributedSemaphore;
 import io.dlock.Lease;
-import io.dlock.internal.aop.AdmissionAttribute;
-import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.AdmissionRequest;
 import io.dlock.internal.core.CallContext;
@@ -74,12 +71,6 @@ public final class LockedSubscription<T> {
 	/** The transaction that the locked method has begun, if any. */
 	private volatile @Nullable ReactiveTransactionLeases ownTransaction;
 
-	/** The settings of the annotated method, once the work has started. */
-	private volatile @Nullable LockAttribute attribute;
-
-	/** For the permit of a method that also has a lock, the subscription of that lock. */
-	private volatile @Nullable LockedSubscription<?> lockOfSameMethod;
-
 	private volatile boolean workCancelled;
 
 	private LockedSubscription(FluxSink<T> sink, boolean stream, LockedWork.Factory<T> factory) {
@@ -109,26 +100,12 @@ public final class LockedSubscription<T> {
 	private static <T> Flux<T> of(AdmissionRequest request, Publisher<T> work, boolean stream) {
 		return acquiring(request, stream,
 				(enclosing, admission, subscriberContext) -> new LockedWork<>(admission.createContext(enclosing, null),
-						null, work, (failure) -> admission.releaseAsync().thenApply((released) -> failure)));
+						work, (failure) -> admission.releaseAsync().thenApply((released) -> failure)));
 	}
 
 	/** Returns a publisher that makes the request for each subscription. */
 	public static <T> Flux<T> acquiring(AdmissionRequest request, boolean stream, LockedWork.Factory<T> factory) {
 		return Flux.create((sink) -> new LockedSubscription<>(sink, stream, factory).acquire(request));
-	}
-
-	/** Like {@link #acquiring}, for the permit of a method that may also have a lock. */
-	static <T> Flux<T> acquiringPermit(Method method, AdmissionRequest request, boolean stream,
-			LockedWork.Factory<T> factory) {
-		return Flux.create((sink) -> {
-			LockedSubscription<T> subscription = new LockedSubscription<>(sink, stream, factory);
-			LockedSubscription<?> enclosing = sink.contextView().getOrDefault(LockedSubscription.class, null);
-			LockAttribute outer = (enclosing != null) ? enclosing.attribute : null;
-			if (outer != null && !outer.isPermit() && outer.method().equals(method)) {
-				subscription.lockOfSameMethod = enclosing;
-			}
-			subscription.acquire(request);
-		});
 	}
 
 	/**
@@ -145,16 +122,6 @@ public final class LockedSubscription<T> {
 	private void acquire(AdmissionRequest request) {
 		CompletableFuture<Admission> acquisition = request.acquireAsync(heldLeases(request.keys()));
 		this.cancelled.thenRun(() -> acquisition.cancel(false));
-		LockedSubscription<?> lock = this.lockOfSameMethod;
-		if (lock != null && lock.attribute instanceof AdmissionAttribute) {
-			// The lock would mistake this wait for started work, and let it finish. A job
-			// keeps waiting, because it would otherwise succeed without having run.
-			lock.cancelled.thenRun(() -> {
-				if (!acquisition.isDone()) {
-					lock.cancelWork();
-				}
-			});
-		}
 		acquisition.whenComplete((admission, failure) -> {
 			if (failure != null) {
 				terminate(failure);
@@ -210,7 +177,6 @@ public final class LockedSubscription<T> {
 			admission.releaseAsync().whenComplete((released, releaseFailure) -> terminate(ex));
 			return;
 		}
-		this.attribute = work.attribute();
 		Admission enclosingLocks = new DefaultLeaseGroup(enclosing.allLeases());
 		admission.onStop(this::onLost);
 		enclosingLocks.onStop(this::onLost);
@@ -242,10 +208,6 @@ public final class LockedSubscription<T> {
 	void onOwnTransactionBegun(ReactiveTransactionLeases begun) {
 		this.ownTransaction = begun;
 		this.ended.thenRun(begun::onOwnerEnded);
-		LockedSubscription<?> lock = this.lockOfSameMethod;
-		if (lock != null) {
-			lock.onOwnTransactionBegun(begun);
-		}
 	}
 
 	/**

@@ -3,7 +3,6 @@ package io.dlock.internal.reactive;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
-import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.CallContext;
 import org.jspecify.annotations.Nullable;
@@ -15,13 +14,11 @@ import reactor.util.context.ContextView;
  *
  * @param <T> the element type
  * @param context the locks and the job that the work sees
- * @param attribute the settings of the annotated method, or {@code null} for a
- * programmatic call
  * @param publisher the work itself
  * @param finish releases the locks of the work, and converts its failure, if any, to the
  * failure for the subscriber
  */
-public record LockedWork<T>(CallContext context, @Nullable LockAttribute attribute, Publisher<T> publisher,
+public record LockedWork<T>(CallContext context, Publisher<T> publisher,
 		Function<@Nullable Throwable, CompletableFuture<@Nullable Throwable>> finish) {
 
 	/** Creates the work once the locks are held. */

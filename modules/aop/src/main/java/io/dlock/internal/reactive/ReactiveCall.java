@@ -67,7 +67,7 @@ public final class ReactiveCall {
 			return Flux.defer(() -> proceedFromLock(locked.context()))
 				.contextWrite((context) -> observation.isNoop() ? context : context.put(OBSERVATION_KEY, observation));
 		});
-		return new LockedWork<>(locked.context(), locked.attribute(), work, locked::finishAsync);
+		return new LockedWork<>(locked.context(), work, locked::finishAsync);
 	}
 
 	private Publisher<Object> proceedFromLock(CallContext call) {

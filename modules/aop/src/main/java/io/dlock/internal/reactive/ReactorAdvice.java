@@ -5,7 +5,6 @@ import java.util.function.Predicate;
 import io.dlock.internal.aop.AdmissionAttribute;
 import io.dlock.internal.aop.AdmissionInterceptor;
 import io.dlock.internal.aop.ReactiveAdvice;
-import io.dlock.internal.core.AdmissionRequest;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -22,12 +21,8 @@ public final class ReactorAdvice implements ReactiveAdvice {
 		ReactiveCall call = new ReactiveCall(invocation);
 		LockedWork.Factory<Object> factory = (enclosing, admission, context) -> call
 			.toWork(interceptor.createInvocation(attribute, enclosing, admission), context);
-		return call.toReturnValue(Flux.defer(() -> {
-			AdmissionRequest request = interceptor.createRequest(attribute, invocation);
-			return attribute.isPermit()
-					? LockedSubscription.acquiringPermit(attribute.method(), request, call.isStream(), factory)
-					: LockedSubscription.acquiring(request, call.isStream(), factory);
-		}));
+		return call.toReturnValue(Flux.defer(() -> LockedSubscription
+			.acquiring(interceptor.createRequest(attribute, invocation), call.isStream(), factory)));
 	}
 
 	@Override

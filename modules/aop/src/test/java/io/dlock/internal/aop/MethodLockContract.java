@@ -2,9 +2,11 @@ package io.dlock.internal.aop;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
@@ -18,6 +20,8 @@ import io.dlock.DistributedLock;
 import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.LockStoreUnavailableException;
+import io.dlock.LossReason;
+import io.dlock.StaleLockException;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.internal.aop.ResultType.Methods;
@@ -33,6 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 /**
  * Tests that apply to both {@link WithLock} and {@link SingletonJob}, for each
@@ -132,6 +137,43 @@ public abstract class MethodLockContract {
 			this.context.locks.expire("work");
 			return "done";
 		}));
+	}
+
+	@Test
+	void lockLossCancelsPlainFutureAndIsReportedToCaller() {
+		CompletableFuture<String> work = new CompletableFuture<>();
+		CompletableFuture<String> result = this.methods.given(work);
+		this.context.locks.expire("work");
+		assertThat(result).failsWithin(TIMEOUT).withThrowableThat().withCauseInstanceOf(LockLostException.class);
+		assertThat(work).isCancelled();
+	}
+
+	@Test
+	void failureOfFutureAfterLockLossIsSuppressed() {
+		IOException failure = new IOException("request aborted");
+		assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> failAfterLockLoss(failure))
+			.satisfies((loss) -> assertThat(loss.getSuppressed()).containsExactly(failure));
+	}
+
+	@Test
+	void rejectedCommitOfFutureRemainsRetryable() {
+		StaleLockException rejected = new StaleLockException("rolled back",
+				new LockLostException("work", 1, LossReason.EXPIRED, Instant.now()));
+		assertThatExceptionOfType(StaleLockException.class)
+			.isThrownBy(() -> failAfterLockLoss(new CompletionException(rejected)));
+	}
+
+	private void failAfterLockLoss(Exception failure) throws Throwable {
+		CompletableFuture<String> result = this.methods.given(new CompletableFuture<>() {
+
+			@Override
+			public boolean cancel(boolean mayInterrupt) {
+				return completeExceptionally(failure);
+			}
+
+		});
+		this.context.locks.expire("work");
+		throw catchThrowable(result::join).getCause();
 	}
 
 	@Test

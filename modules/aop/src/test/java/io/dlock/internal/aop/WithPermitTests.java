@@ -12,7 +12,6 @@ import java.util.stream.Stream;
 
 import io.dlock.DistributedSemaphore;
 import io.dlock.LeaseDescription;
-import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.LockOptions;
 import io.dlock.LockRegistry;
@@ -25,17 +24,15 @@ import io.dlock.internal.aop.MethodLockContract.BlockingWork;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.Operator;
 import io.dlock.reactive.ReactiveLocks;
+import org.assertj.core.api.InstanceOfAssertFactories;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
-import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
-
-import org.springframework.aop.support.AopUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -166,7 +163,9 @@ class WithPermitTests {
 		assertThat(this.context.log()).containsExactly("acquired order", "acquired model", "released model",
 				"released order");
 		Mono<String> key = ReactiveLocks.fromCallable(() -> CurrentLock.lease().key());
-		assertThat(ReactiveLocks.withLock(this.locks.obtain("outer"), TIMEOUT, this.model.lockedMono(key)).block())
+		assertThat(
+				ReactiveLocks.withLock(this.locks.obtain("outer"), TIMEOUT, this.model.lockedMono(this.model.mono(key)))
+					.block())
 			.isEqualTo("order");
 	}
 
@@ -176,63 +175,12 @@ class WithPermitTests {
 	}
 
 	@Test
-	void lossOfLockStillStopsMethodThatAlsoHasPermit() {
-		CompletableFuture<String> result = this.model.lockedMono(Mono.never()).toFuture();
+	void lossOfLockStopsNestedMonoWithPermit() {
+		CompletableFuture<String> result = this.model.lockedMono(this.model.mono(Mono.never())).toFuture();
 		await().until(() -> this.context.log().contains("acquired model"));
 		this.context.locks.expire("order");
 		assertThat(result).failsWithin(TIMEOUT).withThrowableThat().withCauseInstanceOf(LockLostException.class);
 		await().until(() -> !this.context.isHeld("model"));
-	}
-
-	@Test
-	void stoppedPermitKeepsLockUntilFutureCompletes() {
-		CompletableFuture<String> work = new CompletableFuture<>();
-		CompletableFuture<String> result = this.model.lockedFuture(work);
-		this.context.locks.advance(Duration.ofMinutes(5));
-		assertThat(result).failsWithin(TIMEOUT).withThrowableThat().withCauseInstanceOf(LockLostException.class);
-		this.context.locks.advance(Duration.ofMinutes(1));
-		assertThat(this.context.isHeld("order")).isTrue();
-		work.complete("done");
-		await().until(() -> !this.context.isHeld("order") && !this.context.isHeld("model"));
-	}
-
-	@Test
-	void permitThatIsStoppedBeforeMethodReturnsKeepsLockUntilFutureCompletes() {
-		CompletableFuture<String> work = new CompletableFuture<>();
-		Throwable failure = catchThrowable(() -> this.model.lockedFutureOf(() -> {
-			this.context.locks.advance(Duration.ofMinutes(5));
-			return work;
-		}).join());
-		assertThat(this.context.isHeld("order")).isTrue();
-		assertThat(failure).hasCauseInstanceOf(LockLostException.class);
-		work.complete("done");
-		await().until(() -> !this.context.isHeld("order") && !this.context.isHeld("model"));
-	}
-
-	@Test
-	void permitOfAnotherImplementationDoesNotLetCancelStopStartedWork() {
-		AopTestContext other = new AopTestContext();
-		try {
-			other.beans.registerBean("limited", LimitedHandler.class);
-			other.beans.registerBean("locked", LockedHandler.class);
-			other.beans.refresh();
-			Handler locked = other.beans.getBean("locked", Handler.class);
-			Handler limited = other.beans.getBean("limited", Handler.class);
-			assertThat(AopUtils.isJdkDynamicProxy(locked)).isTrue();
-			Lease holder = other.locks.registry().obtain("model").tryAcquire().orElseThrow();
-			AtomicBoolean cancelled = new AtomicBoolean();
-			Disposable subscriber = locked.handle(limited.handle(Mono.empty()).doOnCancel(() -> cancelled.set(true)))
-				.subscribe();
-			await().until(() -> other.log().contains("listening model"));
-			subscriber.dispose();
-			assertThat(cancelled).isFalse();
-			assertThat(other.isHeld("order")).isTrue();
-			holder.close();
-			await().until(() -> !other.isHeld("order"));
-		}
-		finally {
-			other.close();
-		}
 	}
 
 	@Test
@@ -244,35 +192,10 @@ class WithPermitTests {
 	}
 
 	@Test
-	void revokedLockCancelsFutureOfMethodThatAlsoHasPermit() {
-		BlockingWork work = new BlockingWork();
-		ResultType.Task task = new ResultType.Task(work);
-		task.start();
-		CompletableFuture<String> result = this.model.lockedFuture(task);
-		work.awaitStart();
-		Operator.revoke(this.locks, "order");
-		work.awaitInterrupt();
-		assertThat(result).failsWithin(TIMEOUT);
-		await().until(() -> !this.context.isHeld("order") && !this.context.isHeld("model"));
-	}
-
-	@Test
-	void cancelOfCallerReachesFutureOfMethodWithLockAndPermit() {
-		BlockingWork work = new BlockingWork();
-		ResultType.Task task = new ResultType.Task(work);
-		task.start();
-		CompletableFuture<String> result = this.model.lockedFuture(task);
-		work.awaitStart();
-		result.cancel(true);
-		work.awaitInterrupt();
-		await().until(() -> !this.context.isHeld("order") && !this.context.isHeld("model"));
-	}
-
-	@Test
 	void timeoutOfPermitFailsCallAndReleasesLock() {
 		this.context.locks.holdElsewhere("model");
 		List<ThrowingCallable> calls = List.of(() -> this.model.locked(() -> "never"),
-				this.model.lockedMono(Mono.empty())::block);
+				this.model.lockedMono(this.model.mono(Mono.empty()))::block);
 		for (ThrowingCallable call : calls) {
 			assertThatExceptionOfType(LockTimeoutException.class).isThrownBy(call).withMessageContaining("'model'");
 			assertThat(this.locks.leases()).isEmpty();
@@ -310,12 +233,13 @@ class WithPermitTests {
 		work.awaitInterrupt();
 		Throwable failure = catchThrowable(result::join).getCause();
 		// Interrupted work fails with its own exception, to which the reason is added.
-		if (style != Style.FUTURE) {
-			assertThat(Stream.concat(Stream.of(failure), Stream.of(failure.getSuppressed())))
-				.filteredOn(LockLostException.class::isInstance)
-				.extracting("reason")
-				.containsExactly(reason);
-		}
+		assertThat(Stream.concat(Stream.of(failure), Stream.of(failure.getSuppressed())))
+			.filteredOn(LockLostException.class::isInstance)
+			.singleElement(InstanceOfAssertFactories.THROWABLE)
+			.hasFieldOrPropertyWithValue("reason", reason)
+			.message()
+			.contains("permit", "'model'")
+			.doesNotContainIgnoringCase("lock", "token", "protect");
 		await().until(() -> !this.context.isHeld("model"));
 	}
 
@@ -323,7 +247,7 @@ class WithPermitTests {
 		LockOptions options = LockOptions.defaults().withMaxHold(Duration.ofMinutes(5));
 		ResultType.Task caller = new ResultType.Task(() -> switch (style) {
 			case VALUE -> this.model.value(work);
-			case FUTURE -> this.model.future(work).get();
+			case FUTURE -> this.model.future(work).join();
 			case MONO -> this.model.mono(Mono.fromCallable(work).subscribeOn(Schedulers.boundedElastic())).block();
 			case CALLBACK -> this.locks.obtainSemaphore("model", 2, options).call(work::call);
 		});
@@ -340,32 +264,6 @@ class WithPermitTests {
 	@Retention(RetentionPolicy.RUNTIME)
 	@WithPermit(key = "model", permits = "${model.limit}", waitTimeout = "0s", maxHold = "5m")
 	@interface ModelCall {
-
-	}
-
-	interface Handler {
-
-		Mono<String> handle(Mono<String> work);
-
-	}
-
-	static class LockedHandler implements Handler {
-
-		@Override
-		@WithLock("order")
-		public Mono<String> handle(Mono<String> work) {
-			return work;
-		}
-
-	}
-
-	static class LimitedHandler implements Handler {
-
-		@Override
-		@WithPermit(key = "model", permits = "2", waitTimeout = "1h")
-		public Mono<String> handle(Mono<String> work) {
-			return work;
-		}
 
 	}
 
@@ -394,22 +292,9 @@ class WithPermitTests {
 			return work.get();
 		}
 
-		@ModelCall
 		@WithLock("order")
 		Mono<String> lockedMono(Mono<String> work) {
 			return work;
-		}
-
-		@ModelCall
-		@WithLock("order")
-		CompletableFuture<String> lockedFuture(CompletableFuture<String> work) {
-			return work;
-		}
-
-		@ModelCall
-		@WithLock("order")
-		CompletableFuture<String> lockedFutureOf(Supplier<CompletableFuture<String>> work) {
-			return work.get();
 		}
 
 		@ModelCall

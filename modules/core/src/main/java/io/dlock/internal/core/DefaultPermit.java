@@ -96,11 +96,15 @@ record DefaultPermit(LeaseHandle handle, CompletableFuture<LossReason> stopReque
 	public @Nullable RuntimeException stopReason() {
 		LockLostException loss = this.handle.lease().lossException();
 		if (loss != null && OpenPermits.stopsWork(loss.getReason())) {
-			return loss;
+			return stopException(loss.getReason(), loss.getLostAt());
 		}
 		LossReason reason = this.stopRequest.getNow(null);
-		return (reason != null) ? new LockLostException(key(), this.handle.fencingToken(), reason, Instant.now())
-				: null;
+		return (reason != null) ? stopException(reason, Instant.now()) : null;
+	}
+
+	private LockLostException stopException(LossReason reason, Instant time) {
+		String message = "Work with a permit of semaphore '%s' was stopped (%s)".formatted(key(), reason);
+		return new LockLostException(message, key(), reason, time);
 	}
 
 	@Override

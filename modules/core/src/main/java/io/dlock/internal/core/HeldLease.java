@@ -14,6 +14,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
+import io.dlock.LockKind;
 import io.dlock.LockLostException;
 import io.dlock.LockedCallable;
 import io.dlock.LossReason;
@@ -452,8 +453,11 @@ final class HeldLease implements TransactionalLease {
 			return;
 		}
 		this.releaseAttempted.complete(null);
-		this.events.log(() -> logger.warn("Lost lock '{}' (token {}, {}) at {}: {}", key(), this.fencingToken,
-				lost.reason().name().toLowerCase(Locale.ROOT), lost.at(), lost.detail()));
+		String reason = lost.reason().name().toLowerCase(Locale.ROOT);
+		String summary = (this.definition.kind() == LockKind.SEMAPHORE)
+				? "Lost a permit of '%s' (%s)".formatted(key(), reason)
+				: "Lost lock '%s' (token %d, %s)".formatted(key(), this.fencingToken, reason);
+		this.events.log(() -> logger.warn("{} at {}: {}", summary, lost.at(), lost.detail()));
 		for (Consumer<LossReason> listener : List.copyOf(this.lossListeners)) {
 			if (this.lossListeners.remove(listener)) {
 				this.events.execute(() -> listener.accept(lost.reason()));

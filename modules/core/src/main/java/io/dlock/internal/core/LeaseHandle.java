@@ -251,10 +251,9 @@ final class LeaseHandle implements Lease, LeaseControl {
 		@Override
 		public void run() {
 			if (this.lease.abandon(this)) {
-				logger.warn("Lock leak detected: '{}' (token {}) was acquired by {} and never released. It stays held"
-						+ " because its work may still be running. Use try-with-resources, or LockRegistry.joinElection()"
-						+ " to hold a lock permanently", this.lease.key(), this.lease.fencingToken(),
-						this.lease.acquiredBy());
+				logger.warn("Leak detected: {} of '{}' was acquired by {} and never released. It stays held because its"
+						+ " work may still be running. Use try-with-resources, or LockRegistry.joinElection() for a permanent role",
+						this.lease.definition().describeMode(), this.lease.key(), this.lease.acquiredBy());
 			}
 		}
 

@@ -281,7 +281,7 @@ final class OutageTracker {
 	 * @param failure the failure of the caller's last command, if any
 	 */
 	LockStoreUnavailableException createException(String key, @Nullable Throwable failure) {
-		String prefix = "Lock '%s' is unavailable: ".formatted(key);
+		String prefix = "Key '%s' is unavailable: ".formatted(key);
 		if (failure instanceof CorruptLockDataException) {
 			return new LockStoreUnavailableException(prefix + failure.getMessage(), failure);
 		}

@@ -355,7 +355,7 @@ final class Waiter {
 
 	private void warnOfDeadlock() {
 		this.events.log(() -> logger.warn(
-				"Possible deadlock: thread {} is still waiting for lock '{}' while holding {}."
+				"Possible deadlock: thread {} is still waiting for '{}' while holding {}."
 						+ " Acquire locks in a consistent order, or set a wait timeout",
 				this.threadName, this.definition.key(), this.heldKeys));
 	}
@@ -381,11 +381,11 @@ final class Waiter {
 
 	static LockRegistryClosedException closedException(String key) {
 		return new LockRegistryClosedException(
-				"Lock '" + key + "' cannot be acquired because the application is stopping or is not running");
+				"Key '" + key + "' cannot be acquired because the application is stopping or is not running");
 	}
 
 	private LockTimeoutException deadlockException() {
-		String message = "Possible deadlock: timed out after %d ms waiting for lock '%s' in a transaction while"
+		String message = "Possible deadlock: timed out after %d ms waiting for '%s' in a transaction while"
 				+ " holding %s. Acquire locks in a consistent order, or set a wait timeout to wait longer";
 		return new LockTimeoutException(this.definition.key(), message
 			.formatted(TimeUnit.NANOSECONDS.toMillis(this.timeoutNanos), this.definition.key(), this.heldKeys));

@@ -185,7 +185,7 @@ public final class StoredLock {
 	public RenewResult renew(RenewRequest request, Instant now) {
 		boolean holdsLock = isHeldBy(request.holder(), now) && this.token == request.token();
 		if (holdsLock && this.revoked) {
-			return new RenewResult.Lost(LossReason.REVOKED, "the lock was force-released");
+			return new RenewResult.Lost(LossReason.REVOKED, "it was force-released");
 		}
 		// A store that knows only an older token has lost data, so the grant is restored.
 		boolean dataLost = this.token < request.token();

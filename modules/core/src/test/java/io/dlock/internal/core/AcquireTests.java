@@ -169,7 +169,7 @@ class AcquireTests {
 			}
 		}
 		assertThat(next).isNotDone();
-		String warning = "is still waiting for lock 'next' while holding [held]. Acquire locks in a consistent order";
+		String warning = "is still waiting for 'next' while holding [held]. Acquire locks in a consistent order";
 		if (kind == LockKind.JOB) {
 			assertThat(output).doesNotContain(warning);
 		}
@@ -320,7 +320,7 @@ class AcquireTests {
 		assertThat(lease).isNotDone();
 		this.fixture.disconnectFor(Duration.ofMillis(400));
 		assertThat(failure(lease)).isInstanceOf(LockStoreUnavailableException.class)
-			.hasMessage("Lock 'a' is unavailable: the stub store did not respond in time (no connection)");
+			.hasMessage("Key 'a' is unavailable: the stub store did not respond in time (no connection)");
 		assertThat(this.fixture.events).containsExactly("failed a STORE_UNAVAILABLE");
 	}
 
@@ -411,7 +411,7 @@ class AcquireTests {
 		CompletableFuture<Lease> lease = this.fixture.acquire("a");
 		this.fixture.nextAcquire().result().completeExceptionally(new CorruptLockDataException("delete dlock:{a}"));
 		assertThat(failure(lease)).isInstanceOf(LockStoreUnavailableException.class)
-			.hasMessage("Lock 'a' is unavailable: delete dlock:{a}");
+			.hasMessage("Key 'a' is unavailable: delete dlock:{a}");
 		assertThat(this.fixture.registry.isAvailable()).isTrue();
 	}
 

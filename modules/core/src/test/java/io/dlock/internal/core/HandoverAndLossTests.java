@@ -43,7 +43,7 @@ class HandoverAndLossTests {
 
 		this.fixture.store.listener().changed(this.request.id());
 		this.fixture.time.advance(Duration.ZERO);
-		this.fixture.nextRenewal().lost(LossReason.REVOKED, "the lock was force-released");
+		this.fixture.nextRenewal().lost(LossReason.REVOKED, "it was force-released");
 		assertThat(this.lease.join().isValid()).isFalse();
 		assertThat(this.fixture.events).contains("lost a 100 REVOKED");
 	}
@@ -58,7 +58,7 @@ class HandoverAndLossTests {
 		if (reason == LossReason.REVOKED) {
 			this.fixture.store.listener().changed(this.request.id());
 			this.fixture.time.advance(Duration.ZERO);
-			this.fixture.nextRenewal().lost(reason, "the lock was force-released");
+			this.fixture.nextRenewal().lost(reason, "it was force-released");
 		}
 		else {
 			HeldLease held = ((LeaseHandle) this.lease.join()).lease();
@@ -82,7 +82,7 @@ class HandoverAndLossTests {
 		this.fixture.store.listener().changed(this.request.id());
 		this.request.granted(100);
 		this.fixture.time.advance(Duration.ZERO);
-		this.fixture.nextRenewal().lost(LossReason.REVOKED, "the lock was force-released");
+		this.fixture.nextRenewal().lost(LossReason.REVOKED, "it was force-released");
 		assertThat(this.lease.join().isValid()).isFalse();
 	}
 

@@ -99,7 +99,7 @@ class LeadershipTests {
 		this.fixture.nextEventAction = (event) -> assertThat(this.fixture.store.isIdle()).isTrue();
 		this.fixture.store.listener().changed(this.request.id());
 		this.fixture.time.advance(Duration.ZERO);
-		this.fixture.nextRenewal().lost(LossReason.REVOKED, "the lock was force-released");
+		this.fixture.nextRenewal().lost(LossReason.REVOKED, "it was force-released");
 		assertThat(this.fixture.nextRelease().id()).isEqualTo(this.request.id());
 		this.fixture.nextAcquire();
 		assertThat(this.fixture.events).containsExactly("acquired a 100", "lost a 100 REVOKED");

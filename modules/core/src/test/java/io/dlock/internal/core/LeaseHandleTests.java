@@ -44,7 +44,7 @@ class LeaseHandleTests {
 			System.gc();
 			assertThat(this.log.lines()).isNotEmpty();
 		});
-		assertThat(this.log.lines().get(0)).startsWith("WARN Lock leak detected: 'a' (token 100) was acquired by"
+		assertThat(this.log.lines().get(0)).startsWith("WARN Leak detected: the exclusive lock of 'a' was acquired by"
 				+ " thread " + Thread.currentThread().getName() + " and never released. It stays held ");
 		assertThat(this.fixture.registry.leases()).hasSize(1);
 		this.fixture.registry.stop(Duration.ofMinutes(1), Duration.ofMillis(10));
@@ -61,8 +61,8 @@ class LeaseHandleTests {
 		await().untilAsserted(() -> {
 			System.gc();
 			assertThat(locks.leases()).hasSize(6)
-				.allSatisfy((lease) -> assertThat(this.log.lines())
-					.anyMatch((line) -> line.startsWith("WARN Lock leak detected: '" + lease.key() + "'")));
+				.allSatisfy((lease) -> assertThat(this.log.lines()).anyMatch(
+						(line) -> line.startsWith("WARN Leak detected: the exclusive lock of '" + lease.key() + "'")));
 		});
 		locks.stop(Duration.ZERO, Duration.ofMillis(10));
 	}

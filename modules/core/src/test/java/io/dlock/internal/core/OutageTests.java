@@ -206,7 +206,7 @@ class OutageTests {
 		this.outageTracker.recordFailure("a", new IllegalStateException("reset by peer"));
 		assertThat(this.outageTracker.createException("a", null)).isInstanceOf(LockStoreUnavailableException.class)
 			.hasMessageMatching(
-					"Lock 'a' is unavailable: the stub store has been failing since .+Z" + " \\(reset by peer\\)");
+					"Key 'a' is unavailable: the stub store has been failing since .+Z" + " \\(reset by peer\\)");
 	}
 
 }

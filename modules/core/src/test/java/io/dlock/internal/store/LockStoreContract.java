@@ -389,7 +389,7 @@ public abstract class LockStoreContract {
 		assertThat(this.three.revoke(KEY, "app:one", 1)).isTrue();
 		this.one.awaitNotification(KEY, 1);
 		assertThat(this.one.renew(this.one.renewal(KEY, 1, granted, LONG_TTL)))
-			.isEqualTo(new RenewResult.Lost(LossReason.REVOKED, "the lock was force-released"));
+			.isEqualTo(new RenewResult.Lost(LossReason.REVOKED, "it was force-released"));
 		assertThat(this.two.queue(KEY, 1, LONG_TTL).holder()).isEqualTo("app:one");
 		assertThat(this.three.revoke(KEY, "app:one", 1)).as("again").isTrue();
 		this.one.release(KEY, 1);
@@ -746,7 +746,7 @@ public abstract class LockStoreContract {
 		for (StoreClient member : List.of(this.one, this.two)) {
 			member.awaitNotification(KEY, 1);
 			assertThat(member.renewShared(KEY, 1, token, LONG_TTL, 5))
-				.isEqualTo(new RenewResult.Lost(LossReason.REVOKED, "the lock was force-released"));
+				.isEqualTo(new RenewResult.Lost(LossReason.REVOKED, "it was force-released"));
 			this.three.queueShared(KEY, 1, LONG_TTL, 5);
 			member.release(KEY, 1);
 		}

@@ -13,7 +13,6 @@ import io.dlock.annotation.WithPermit;
 import io.dlock.context.CurrentJob;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.aop.AdviceOrderTests;
-import io.dlock.internal.aop.AopTestContext;
 import io.dlock.internal.job.JobTestContext;
 import io.dlock.reactive.ReactiveLocks;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -21,7 +20,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
 
 import org.springframework.security.access.AccessDeniedException;
@@ -29,9 +27,9 @@ import org.springframework.security.access.prepost.PreAuthorize;
 import org.springframework.security.core.context.SecurityContextHolder;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatException;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatNoException;
-import static org.awaitility.Awaitility.await;
 
 /**
  * Tests for jobs in combination with read locks, permits and method security.
@@ -62,32 +60,17 @@ class JobAdviceTests {
 	void currentJobWorksInsidePermit() {
 		Jobs jobs = this.context.start(Jobs.class);
 		assertThat(jobs.withPermit(() -> CurrentJob.attempt() + CurrentLock.lease().key())).isEqualTo("1job");
-		assertThat(jobs.reactiveWithPermit(ReactiveLocks.fromCallable(() -> "attempt " + CurrentJob.attempt())).block())
+		assertThat(
+				jobs.reactiveWithPermit(this.locks, ReactiveLocks.fromCallable(() -> "attempt " + CurrentJob.attempt()))
+					.block())
 			.isEqualTo("attempt 1");
 	}
 
-	@Test
-	void stoppedPermitKeepsLockOfJobUntilFutureCompletes() {
-		CompletableFuture<String> work = new CompletableFuture<>();
-		CompletableFuture<String> result = this.context.start(Jobs.class).futureWithPermit(work);
-		this.context.locks.advance(Duration.ofMinutes(5));
-		assertThat(result).failsWithin(AopTestContext.TIMEOUT);
-		assertThat(this.context.isHeld("job")).isTrue();
-		work.complete("done");
-		await().until(() -> !this.context.isHeld("job"));
-	}
-
-	@Test
-	void directCallKeepsWaitingForPermitAfterCancel() {
-		Jobs jobs = this.context.start(Jobs.class);
-		Lease holder = this.locks.obtain("model").tryAcquire().orElseThrow();
-		Disposable subscriber = jobs.waitingForPermit(Mono.fromRunnable(() -> this.context.log().add("ran")))
-			.subscribe();
-		await().until(() -> this.context.log().contains("listening model"));
-		subscriber.dispose();
-		assertThat(this.context.isHeld("job")).isTrue();
-		holder.close();
-		await().until(() -> this.context.log().contains("ran") && !this.context.isHeld("job"));
+	@ParameterizedTest
+	@ValueSource(classes = { FutureJob.class, MonoJob.class })
+	void asynchronousJobWithPermitFailsStartup(Class<?> job) {
+		assertThatException().isThrownBy(() -> this.context.start(job))
+			.withMessageContainingAll("@WithPermit", "@SingletonJob", "inside the work");
 	}
 
 	@Test
@@ -95,7 +78,7 @@ class JobAdviceTests {
 		Jobs jobs = this.context.start(Jobs.class);
 		this.context.locks.holdElsewhere("model");
 		List<ThrowingCallable> calls = List.of(() -> jobs.withPermit(() -> "never"),
-				jobs.reactiveWithPermit(Mono.empty())::block);
+				jobs.reactiveWithPermit(this.locks, Mono.empty())::block);
 		for (ThrowingCallable call : calls) {
 			assertThatExceptionOfType(LockTimeoutException.class).isThrownBy(call).withMessageContaining("'model'");
 			assertThat(this.locks.leases()).isEmpty();
@@ -134,22 +117,29 @@ class JobAdviceTests {
 			return work.get();
 		}
 
-		@WithPermit(key = "model", permits = "2", waitTimeout = "1h")
 		@SingletonJob(key = "job")
-		Mono<String> waitingForPermit(Mono<String> work) {
-			return work;
+		Mono<String> reactiveWithPermit(LockRegistry locks, Mono<String> work) {
+			return ReactiveLocks.withPermit(locks.obtainSemaphore("model", 2), Duration.ZERO, work);
 		}
 
-		@WithPermit(key = "model", permits = "2", maxHold = "5m")
-		@SingletonJob(key = "job")
-		CompletableFuture<String> futureWithPermit(CompletableFuture<String> work) {
-			return work;
+	}
+
+	static class FutureJob {
+
+		@WithPermit(permits = "2")
+		@SingletonJob
+		CompletableFuture<Void> run() {
+			return new CompletableFuture<>();
 		}
 
-		@WithPermit(key = "model", permits = "2")
-		@SingletonJob(key = "job")
-		Mono<String> reactiveWithPermit(Mono<String> work) {
-			return work;
+	}
+
+	static class MonoJob {
+
+		@WithPermit(permits = "2")
+		@SingletonJob
+		Mono<Void> run() {
+			return Mono.empty();
 		}
 
 	}

@@ -51,7 +51,7 @@ record RenewCommand(RedisKeys redisKeys, RenewRequest request) {
 			return new RenewResult.Lost(LossReason.DELETED, "the key no longer exists in Redis");
 		}
 		if (value.equals(expectedValue() + " revoked")) {
-			return new RenewResult.Lost(LossReason.REVOKED, "the lock was force-released");
+			return new RenewResult.Lost(LossReason.REVOKED, "it was force-released");
 		}
 		LockHolder holder = ScriptReplies.toHolder(this.request.id().key(), value, 0);
 		return new RenewResult.Lost(LossReason.TAKEN_OVER, "held by " + holder.instanceId());

@@ -88,7 +88,7 @@ class CorruptLockDataTests extends RedisTestSupport {
 		locks.start();
 		this.server.cli("LPUSH", QUEUE, "a");
 		assertThatThrownBy(() -> locks.holder(KEY)).isInstanceOf(LockStoreUnavailableException.class)
-			.hasMessageContaining("Lock 'orders:42' is unavailable: WRONGTYPE");
+			.hasMessageContaining("Key 'orders:42' is unavailable: WRONGTYPE");
 		assertThat(locks.isAvailable()).isTrue();
 		locks.stop(Duration.ZERO, Duration.ofSeconds(1));
 	}
