@@ -135,7 +135,7 @@ public final class DlockAutoConfiguration {
 	RegistrySettings dlockRegistrySettings(DlockProperties properties, Environment environment) {
 		return new RegistrySettings(
 				Objects.requireNonNullElseGet(properties.instanceId(), () -> defaultInstanceId(environment)),
-				properties.ttl(), properties.commandTimeout());
+				properties.ttl(), properties.commandTimeout(), properties.waitTimeout());
 	}
 
 	private static String defaultInstanceId(Environment environment) {

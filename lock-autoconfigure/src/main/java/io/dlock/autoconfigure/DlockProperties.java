@@ -52,8 +52,8 @@ import org.springframework.util.StringUtils;
  * @param workers the singleton worker properties
  * @param ttl Time-to-live of a lease, after which the lock of a crashed holder becomes
  * available. Held locks are renewed automatically. Must be between 100ms and 365d.
- * @param waitTimeout Maximum time that a @WithLock or @WithPermit method waits, unless
- * the annotation specifies a timeout.
+ * @param waitTimeout Maximum time that a @WithLock or @WithPermit method, or a callback,
+ * waits unless it specifies a timeout.
  * @param instanceId Human-readable prefix of this instance's ID. Defaults to the
  * application name, host name, and process ID.
  * @since 0.1.0

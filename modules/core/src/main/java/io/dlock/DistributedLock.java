@@ -74,9 +74,9 @@ import org.jspecify.annotations.Nullable;
  * automatic for the database of the JDBC store, and {@code dlock.fence.table} enables it
  * for other databases.
  * <p>
- * To break deadlocks with database locks, a wait without a timeout inside a transaction
- * ends with a {@link LockTimeoutException} after three TTLs. Outside a transaction, such
- * a wait is unlimited.
+ * Only the {@code lock} and {@code acquire} methods wait indefinitely. Inside a
+ * transaction, they throw a {@link LockTimeoutException} after three TTLs, to break
+ * deadlocks with database locks.
  *
  * <h2>Store outages and shutdown</h2>
  * <p>
@@ -271,9 +271,9 @@ public interface DistributedLock extends Lock {
 	CompletableFuture<Optional<Lease>> tryAcquireAsync(Duration timeout);
 
 	/**
-	 * Acquires the lock, waiting if necessary, runs a callback on the current thread and
-	 * releases the lock. If the callback fails and the lock was also lost, the loss is
-	 * added to the callback's exception as a suppressed exception.
+	 * Acquires the lock, waiting up to {@code dlock.wait-timeout}, runs a callback on the
+	 * current thread and releases the lock. If the callback fails and the lock was also
+	 * lost, the loss is added to the callback's exception as a suppressed exception.
 	 * @param <T> the result type
 	 * @param <E> the exception type of the callback
 	 * @param work the callback
@@ -282,8 +282,7 @@ public interface DistributedLock extends Lock {
 	 * @throws LockLostException if the lock was lost before the callback returned
 	 * @throws LockInterruptedException if the thread is interrupted before or while
 	 * waiting
-	 * @throws LockTimeoutException if the thread is in a transaction and has waited for
-	 * three TTLs
+	 * @throws LockTimeoutException if {@code dlock.wait-timeout} elapsed
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -297,8 +296,7 @@ public interface DistributedLock extends Lock {
 	 * @throws LockLostException if the lock was lost before the callback returned
 	 * @throws LockInterruptedException if the thread is interrupted before or while
 	 * waiting
-	 * @throws LockTimeoutException if the thread is in a transaction and has waited for
-	 * three TTLs
+	 * @throws LockTimeoutException if {@code dlock.wait-timeout} elapsed
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */

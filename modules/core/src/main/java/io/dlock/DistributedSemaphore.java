@@ -1,7 +1,6 @@
 package io.dlock;
 
 import java.time.Duration;
-import java.time.temporal.ChronoUnit;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
@@ -121,9 +120,9 @@ public interface DistributedSemaphore {
 	CompletableFuture<Optional<Permit>> tryAcquireAsync(Duration timeout);
 
 	/**
-	 * Acquires a permit, waiting if necessary, runs a callback on the current thread and
-	 * releases the permit. The permit is released as soon as the callback returns, even
-	 * if its result is a future.
+	 * Acquires a permit, waiting up to {@code dlock.wait-timeout}, runs a callback on the
+	 * current thread and releases the permit. The permit is released as soon as the
+	 * callback returns, even if its result is a future.
 	 * @param <T> the result type
 	 * @param <E> the exception type of the callback
 	 * @param work the callback
@@ -133,14 +132,11 @@ public interface DistributedSemaphore {
 	 * force-release or a shutdown
 	 * @throws LockInterruptedException if the thread is interrupted before or while
 	 * waiting
-	 * @throws LockTimeoutException if the thread is in a transaction and has waited for
-	 * three TTLs
+	 * @throws LockTimeoutException if {@code dlock.wait-timeout} elapsed
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	default <T extends @Nullable Object, E extends Exception> T call(LockedCallable<T, E> work) throws E {
-		return call(ChronoUnit.FOREVER.getDuration(), work);
-	}
+	<T extends @Nullable Object, E extends Exception> T call(LockedCallable<T, E> work) throws E;
 
 	/**
 	 * Variant of {@link #call(LockedCallable)} for a callback without a result.
@@ -151,8 +147,7 @@ public interface DistributedSemaphore {
 	 * force-release or a shutdown
 	 * @throws LockInterruptedException if the thread is interrupted before or while
 	 * waiting
-	 * @throws LockTimeoutException if the thread is in a transaction and has waited for
-	 * three TTLs
+	 * @throws LockTimeoutException if {@code dlock.wait-timeout} elapsed
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */

@@ -296,7 +296,7 @@ class TransactionTests {
 		assertThatExceptionOfType(LockTimeoutException.class).isThrownBy(() -> inTransaction(() -> {
 			pay();
 			this.locks.obtain("first").call(() -> "done");
-			this.locks.obtain("second").call(() -> "never");
+			this.locks.obtain("second").lock();
 		})).withMessageContaining("first").withMessageContaining("second");
 		awaitFree("first");
 		assertThat(payments()).isZero();
@@ -307,7 +307,7 @@ class TransactionTests {
 	void waitInTransactionUnderAnotherLockTimesOut() {
 		this.testLocks.holdElsewhere("third");
 		assertThatExceptionOfType(LockTimeoutException.class)
-			.isThrownBy(() -> this.service.underLock(() -> this.locks.obtain("third").call(() -> "never")))
+			.isThrownBy(() -> this.service.underLock(() -> this.locks.obtain("third").lock()))
 			.withMessageContaining("work");
 	}
 
@@ -316,9 +316,9 @@ class TransactionTests {
 	void everyUnboundedWaitInTransactionTimesOut() {
 		this.testLocks.holdElsewhere("fourth");
 		DistributedLock lock = this.locks.obtain("fourth");
-		Runnable waiting = () -> lock.call(() -> "never");
+		Runnable waiting = lock::lock;
 		List<Runnable> waits = List.of(waiting, () -> afterCommit(waiting), () -> lock.acquireAsync().join(),
-				lock::lock, () -> lock.tryCall(ChronoUnit.FOREVER.getDuration(), () -> "never"),
+				() -> lock.tryCall(ChronoUnit.FOREVER.getDuration(), () -> "never"),
 				() -> template(this.archiveTransactionManager, Propagation.REQUIRED)
 					.executeWithoutResult((status) -> waiting.run()),
 				() -> template(this.transactionManager, Propagation.NOT_SUPPORTED)
@@ -345,7 +345,7 @@ class TransactionTests {
 			@Override
 			public void afterCompletion(int status) {
 				template(TransactionTests.this.transactionManager, propagation).executeWithoutResult((inner) -> failure
-					.complete(catchThrowable(() -> TransactionTests.this.locks.obtain("fifth").call(() -> "never"))));
+					.complete(catchThrowable(() -> TransactionTests.this.locks.obtain("fifth").lock())));
 			}
 
 		};

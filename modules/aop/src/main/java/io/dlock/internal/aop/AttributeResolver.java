@@ -12,6 +12,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
 import io.dlock.LockOptions;
+import io.dlock.internal.core.RegistrySettings;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,9 +35,6 @@ import org.springframework.util.Assert;
  * versions would not exclude each other during a rolling deployment.
  */
 public final class AttributeResolver {
-
-	/** The default of {@code dlock.wait-timeout}. */
-	private static final Duration DEFAULT_WAIT_TIMEOUT = Duration.ofSeconds(30);
 
 	private static final Logger logger = LoggerFactory.getLogger(AttributeResolver.class);
 
@@ -132,7 +130,7 @@ public final class AttributeResolver {
 		}
 		BindResult<Duration> configured = Binder.get(this.context.getEnvironment())
 			.bind("dlock.wait-timeout", Duration.class);
-		return configured.isBound() ? configured.get() : DEFAULT_WAIT_TIMEOUT;
+		return configured.isBound() ? configured.get() : RegistrySettings.DEFAULT_WAIT_TIMEOUT;
 	}
 
 	@Nullable Duration parseOptionalDuration(String attribute, String value) {

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  * reacquire the lock through {@link ThreadLeases}, and otherwise enqueues a
  * {@link Waiter}. The methods differ only in how they wait and in who owns the lease.
  */
-record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue,
-		ThreadLeases threadLeases) implements DistributedLock {
+record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue, ThreadLeases threadLeases,
+		Duration waitTimeout) implements DistributedLock {
 
 	@Override
 	public String key() {
@@ -82,7 +82,7 @@ record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue,
 
 	@Override
 	public <T, E extends Exception> T call(LockedCallable<T, E> work) throws E {
-		return call(ChronoUnit.FOREVER.getDuration(), work);
+		return call(this.waitTimeout, work);
 	}
 
 	@Override

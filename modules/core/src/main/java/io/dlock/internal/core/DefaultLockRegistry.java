@@ -319,14 +319,15 @@ public class DefaultLockRegistry implements InternalRegistry {
 		}
 		LeaseDefinition definition = new LeaseDefinition(key, LockKind.SEMAPHORE, permits, ttlOf(options),
 				options.withUntilCommit(false), Duration.ZERO, null, name);
-		return new DefaultSemaphore(definition, () -> session(key).locks(), this.threadLeases);
+		return new DefaultSemaphore(definition, () -> session(key).locks(), this.threadLeases,
+				this.settings.waitTimeout());
 	}
 
 	@Override
 	public DistributedLock obtain(String key, LockKind kind, LockOptions options, Duration minHold,
 			@Nullable Metadata metadata) {
 		return new DefaultDistributedLock(define(key, kind, options, minHold, metadata), this::enqueue,
-				this.threadLeases);
+				this.threadLeases, this.settings.waitTimeout());
 	}
 
 	@Override

@@ -33,10 +33,14 @@ public final class DefaultSemaphore implements DistributedSemaphore {
 
 	private final ThreadLeases threadLeases;
 
-	DefaultSemaphore(LeaseDefinition definition, Supplier<ActiveLocks> session, ThreadLeases threadLeases) {
+	private final Duration waitTimeout;
+
+	DefaultSemaphore(LeaseDefinition definition, Supplier<ActiveLocks> session, ThreadLeases threadLeases,
+			Duration waitTimeout) {
 		this.definition = definition;
 		this.session = session;
 		this.threadLeases = threadLeases;
+		this.waitTimeout = waitTimeout;
 	}
 
 	@Override
@@ -72,6 +76,11 @@ public final class DefaultSemaphore implements DistributedSemaphore {
 	@Override
 	public CompletableFuture<Optional<Permit>> tryAcquireAsync(Duration timeout) {
 		return awaitPermitAsync(Waiter.toNanos(timeout), Optional::ofNullable);
+	}
+
+	@Override
+	public <T, E extends Exception> T call(LockedCallable<T, E> work) throws E {
+		return call(this.waitTimeout, work);
 	}
 
 	@Override
