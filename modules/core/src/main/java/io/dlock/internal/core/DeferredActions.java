@@ -1,5 +1,6 @@
 package io.dlock.internal.core;
 
+import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.locks.ReentrantLock;
@@ -18,6 +19,9 @@ final class DeferredActions {
 	/** Held by the thread that is running the actions. */
 	private final ReentrantLock drainLock = new ReentrantLock();
 
+	/** The actions of the operation in progress, which no thread may run yet. */
+	private final Queue<Runnable> staged = new ArrayDeque<>(4);
+
 	private final Queue<Runnable> actions = new ConcurrentLinkedQueue<>();
 
 	/** Runs an operation under the lock, and then the actions. Calls may be nested. */
@@ -27,7 +31,7 @@ final class DeferredActions {
 			return operation.get();
 		}
 		finally {
-			this.stateLock.unlock();
+			unlockState();
 			drain();
 		}
 	}
@@ -37,10 +41,21 @@ final class DeferredActions {
 		this.stateLock.lock();
 	}
 
-	/** Runs an action after the current operation, if any, and all earlier actions. */
+	/** Queues the staged actions before unlocking, which keeps operations in order. */
+	private void unlockState() {
+		try {
+			while (!this.staged.isEmpty() && this.stateLock.getHoldCount() == 1) {
+				this.actions.add(this.staged.remove());
+			}
+		}
+		finally {
+			this.stateLock.unlock();
+		}
+	}
+
+	/** Runs an action after any thread's current operation and all earlier actions. */
 	void defer(Runnable action) {
-		this.actions.add(action);
-		drain();
+		withLock(() -> this.staged.add(action));
 	}
 
 	/**
