@@ -52,8 +52,9 @@ public interface Lease extends AutoCloseable {
 	long fencingToken();
 
 	/**
-	 * Returns whether this lease still holds the lock. An invalid lease never becomes
-	 * valid again.
+	 * Returns whether this lease still holds the lock. A release or a loss is final.
+	 * However, if a renewal is confirmed at the very moment of expiry, this method can
+	 * return {@code false} and then {@code true}. The lock was held throughout.
 	 * @return {@code true} if the lease has been neither released nor lost
 	 */
 	boolean isValid();

@@ -29,8 +29,8 @@ public interface Permit extends AutoCloseable {
 	String key();
 
 	/**
-	 * Returns whether this permit still counts towards the limit. An invalid permit never
-	 * becomes valid again. This method performs no I/O.
+	 * Returns whether this permit still counts towards the limit, in the same way as
+	 * {@link Lease#isValid()}. This method performs no I/O.
 	 * @return {@code true} if the permit has been neither released nor lost
 	 */
 	boolean isValid();

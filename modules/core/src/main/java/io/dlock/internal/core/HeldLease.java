@@ -191,9 +191,8 @@ final class HeldLease implements TransactionalLease {
 
 	@Override
 	public void assertHeld() {
-		throwIfLost();
-		if (this.end != null) {
-			throw releasedException();
+		if (lossException() != null || hasEnded()) {
+			throw notHeldException();
 		}
 	}
 
@@ -206,8 +205,10 @@ final class HeldLease implements TransactionalLease {
 		return this.end instanceof End.Released;
 	}
 
-	IllegalMonitorStateException releasedException() {
-		return new IllegalMonitorStateException(
+	/** Explains an ended lease or a closed handle. A loss takes precedence. */
+	RuntimeException notHeldException() {
+		LockLostException loss = lossException();
+		return (loss != null) ? loss : new IllegalMonitorStateException(
 				"The lease of lock '%s' (token %d) was released".formatted(key(), this.fencingToken));
 	}
 

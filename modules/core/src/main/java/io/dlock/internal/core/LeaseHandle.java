@@ -109,7 +109,7 @@ final class LeaseHandle implements Lease, LeaseControl {
 	public void assertHeld() {
 		this.lease.assertHeld();
 		if (isClosed()) {
-			throw this.lease.releasedException();
+			throw this.lease.notHeldException();
 		}
 	}
 

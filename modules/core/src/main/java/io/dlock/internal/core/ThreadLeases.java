@@ -189,7 +189,7 @@ final class ThreadLeases {
 		bindToTransaction(lease, lease.definition());
 		LeaseHandle handle = LeaseHandle.share(lease);
 		if (handle == null) {
-			throw lease.releasedException();
+			throw lease.notHeldException();
 		}
 		Hold hold = this.holds.get().add(handle.ownedByCurrentThread(), null, null);
 		try (Scope scope = () -> exit(hold)) {

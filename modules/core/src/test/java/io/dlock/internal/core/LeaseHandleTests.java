@@ -11,6 +11,7 @@ import java.util.concurrent.atomic.AtomicReference;
 
 import io.dlock.Lease;
 import io.dlock.LeaseGroup;
+import io.dlock.LockLostException;
 import io.dlock.LockRegistry;
 import io.dlock.LossReason;
 import io.dlock.event.LockAcquiredEvent;
@@ -19,8 +20,11 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
+import static org.mockito.BDDMockito.willAnswer;
+import static org.mockito.Mockito.spy;
 
 /**
  * Tests for {@link LeaseHandle}.
@@ -34,6 +38,34 @@ class LeaseHandleTests {
 	@AfterEach
 	void close() {
 		this.log.close();
+	}
+
+	@Test
+	void lossDuringAssertHeldIsNotReportedAsRelease() {
+		HeldLease lease = spyOnLease();
+		willAnswer((firstCheck) -> {
+			lease.markLost(LossReason.REVOKED, "just after the check");
+			return null;
+		}).willCallRealMethod().given(lease).lossException();
+		assertThatExceptionOfType(LockLostException.class).isThrownBy(lease::assertHeld);
+	}
+
+	@Test
+	void handleThatLossListenerClosesDuringAssertHeldReportsLoss() {
+		HeldLease lease = spyOnLease();
+		LeaseHandle handle = LeaseHandle.share(lease);
+		willAnswer((check) -> {
+			lease.markLost(LossReason.REVOKED, "just after the check");
+			handle.close();
+			return null;
+		}).given(lease).assertHeld();
+		assertThatExceptionOfType(LockLostException.class).isThrownBy(handle::assertHeld);
+	}
+
+	private HeldLease spyOnLease() {
+		Waiter waiter = SharedLeases.enqueue(this.fixture.registry, SharedLeases.READER, Duration.ZERO);
+		this.fixture.nextAcquire().granted(100);
+		return spy(waiter.awaitAsync(Optional::ofNullable).join().orElseThrow());
 	}
 
 	/** The acquiring thread may have ended while work that it started continues. */
