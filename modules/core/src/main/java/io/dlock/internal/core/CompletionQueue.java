@@ -1,6 +1,7 @@
 package io.dlock.internal.core;
 
 import java.util.ArrayDeque;
+import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -42,6 +43,8 @@ final class CompletionQueue implements Executor {
 
 	private boolean checkScheduled;
 
+	private boolean unlimited;
+
 	/**
 	 * Creates a queue.
 	 * @param threads runs each task immediately, on a separate thread
@@ -63,8 +66,19 @@ final class CompletionQueue implements Executor {
 		}
 	}
 
+	/** Gives every task a thread, because a closed timer can no longer add any. */
+	void removeLimit() {
+		List<Runnable> backlog;
+		synchronized (this) {
+			this.unlimited = true;
+			backlog = List.copyOf(this.waiting);
+			this.waiting.clear();
+		}
+		backlog.forEach(this::execute);
+	}
+
 	private synchronized boolean reserveThreadOrEnqueue(Runnable task) {
-		if (this.activeThreads < this.threadLimit) {
+		if (this.activeThreads < this.threadLimit || this.unlimited) {
 			this.activeThreads++;
 			return true;
 		}

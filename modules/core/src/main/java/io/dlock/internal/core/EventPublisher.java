@@ -32,7 +32,7 @@ final class EventPublisher implements Executor {
 
 	private final Timer timer;
 
-	private final Executor completions;
+	private final CompletionQueue completions;
 
 	private final AtomicInteger pendingTasks = new AtomicInteger();
 
@@ -116,6 +116,7 @@ final class EventPublisher implements Executor {
 	}
 
 	void shutdown() {
+		this.completions.removeLimit();
 		this.executor.shutdown();
 	}
 

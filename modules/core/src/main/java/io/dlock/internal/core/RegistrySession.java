@@ -52,6 +52,8 @@ final class RegistrySession implements StoreListener {
 
 	private volatile List<String> storeProblems = List.of();
 
+	private volatile boolean closed;
+
 	RegistrySession(StoreClient store, RegistrySettings settings, Timer timer, EventPublisher events,
 			ThreadLeases threadLeases) {
 		this.store = store;
@@ -110,6 +112,10 @@ final class RegistrySession implements StoreListener {
 		CompletableFuture<T> result = new CompletableFuture<>();
 		this.pendingResults.put(result, key);
 		CompletableFuture<?> unused = result.whenComplete((value, failure) -> this.pendingResults.remove(result));
+		if (this.closed) { // A concurrent close() may have missed the result.
+			result.completeExceptionally(Waiter.closedException(key));
+			return result;
+		}
 		attempt(key, command, this.timer.nanoTime(), result);
 		return result;
 	}
@@ -203,6 +209,7 @@ final class RegistrySession implements StoreListener {
 	}
 
 	private void close() {
+		this.closed = true;
 		// Without the timer, nothing would notice that the remaining leases expire.
 		this.locks.leases().forEach(HeldLease::endReservation);
 		this.events.shutdown();

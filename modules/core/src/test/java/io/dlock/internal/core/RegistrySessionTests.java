@@ -7,6 +7,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
@@ -16,6 +17,7 @@ import io.dlock.Leadership;
 import io.dlock.Lease;
 import io.dlock.LeaseGroup;
 import io.dlock.LockHolder;
+import io.dlock.LockRegistryClosedException;
 import io.dlock.LockedCallable;
 import io.dlock.event.LockEvent;
 import io.dlock.event.LockReleasedEvent;
@@ -225,6 +227,34 @@ class RegistrySessionTests {
 		assertThat(this.log.lines()).containsExactly("WARN Lock event listeners did not finish within 300 ms");
 		this.unblock.complete(null);
 		released.join();
+	}
+
+	/** The caller has obtained the session just before the stop. */
+	@Test
+	void commandOfStoppedSessionFails() {
+		this.registry.start();
+		RegistrySession session = this.registry.session("a");
+		this.registry.stop(Duration.ZERO, Duration.ZERO);
+		assertThat(session.sendWithRetry("a", (store) -> CompletableFuture.failedFuture(new IllegalStateException())))
+			.failsWithin(Duration.ZERO)
+			.withThrowableThat()
+			.withCauseInstanceOf(LockRegistryClosedException.class);
+	}
+
+	@Test
+	void blockedCallbacksDoNotDelayCompletionsAfterStop() {
+		DefaultLockRegistry locks = new DefaultLockRegistry(this.store, RegistryFixture.SETTINGS, List.of(),
+				ManualTimer::new);
+		locks.start();
+		Executor completions = locks.session("a").events().completions();
+		for (int i = 0; i < CompletionQueue.THREADS; i++) {
+			completions.execute(this.unblock::join);
+		}
+		AtomicInteger completed = new AtomicInteger();
+		completions.execute(completed::incrementAndGet);
+		locks.stop(Duration.ZERO, Duration.ZERO);
+		completions.execute(completed::incrementAndGet);
+		await().untilAtomic(completed, equalTo(2));
 	}
 
 	private static void advanceUntilDone(ManualTimer time, CompletableFuture<?> result) {

@@ -159,8 +159,8 @@ final class JdbcSession implements JdbcFence.Store {
 		CompletableFuture<T> result = this.timer.withTimeout(new CompletableFuture<>(),
 				this.settings.timeout().multipliedBy(2));
 		this.tasks.add(new Task((table) -> action.accept(table, result), result));
-		if (!this.connected) {
-			// The session thread may have drained the queue just before the task arrived.
+		if (!this.connected || this.closed) {
+			// The session thread may have drained the queue, or ended, in the meantime.
 			rejectTasks();
 		}
 		LockSupport.unpark(this.thread);
