@@ -104,6 +104,8 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 	 */
 	private @Nullable HeldLease lease;
 
+	private volatile @Nullable Long respondedAt;
+
 	LockStateMachine(String key, @Nullable GrantId sharedId, Owner owner, StoreClient store,
 			OutageTracker outageTracker, ReleaseRetrier releaseRetrier, LeaseRenewer leaseRenewer, Timer timer) {
 		this.key = key;
@@ -367,6 +369,7 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 			failWaiters((waiter) -> !waiter.canWait() && waiter.createdAt() - sentAt <= 0,
 					Waiter.Outcome.failed(FailureReason.HELD, held.holder()));
 		}
+		this.respondedAt = this.timer.nanoTime();
 		return 0; // The remaining waiters need a fresh response.
 	}
 
@@ -735,6 +738,11 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 	}
 
 	// Queries
+
+	@Override
+	public @Nullable Long respondedAt() {
+		return this.respondedAt;
+	}
 
 	private GrantRequest requireRequest() {
 		return Objects.requireNonNull(this.request);

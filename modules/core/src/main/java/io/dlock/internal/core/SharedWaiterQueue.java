@@ -64,6 +64,8 @@ final class SharedWaiterQueue implements Waiter.Queue {
 
 	private boolean removed;
 
+	private volatile @Nullable Long respondedAt;
+
 	/**
 	 * Creates a queue.
 	 * @param submitter passes a waiter to a state machine
@@ -168,9 +170,27 @@ final class SharedWaiterQueue implements Waiter.Queue {
 		transition(() -> {
 			this.submitted.remove(waiter);
 			if (outcome.lease() != null) {
-				this.failure = null;
+				onGranted(outcome.lease());
 			}
 		});
+	}
+
+	/**
+	 * If every request is granted, no response starts the wait of a long backlog. After
+	 * the command timeout, it therefore waits for this instance, and can time out.
+	 */
+	private void onGranted(HeldLease lease) {
+		this.failure = null;
+		this.respondedAt = lease.acquiredAt();
+		while (!this.undecided.isEmpty() && this.undecided.iterator().next().isOlderThanCommandTimeout()) {
+			this.holder = lease.grant().id().instanceId();
+			decideOldest(this.submitted.size());
+		}
+	}
+
+	@Override
+	public @Nullable Long respondedAt() {
+		return this.respondedAt;
 	}
 
 	// Transitions
@@ -225,18 +245,20 @@ final class SharedWaiterQueue implements Waiter.Queue {
 	 */
 	private void decide() {
 		int lastPosition = lastSubmittedPosition();
-		if (lastPosition == 0) {
-			return;
+		while (lastPosition > 0 && !this.undecided.isEmpty()) {
+			decideOldest(lastPosition);
 		}
-		for (Waiter waiter : List.copyOf(this.undecided)) {
-			this.undecided.remove(waiter);
-			if (waiter.canWait()) {
-				this.waiting.add(waiter);
-				waiter.onQueued(this.holder, lastPosition + this.waiting.size());
-			}
-			else {
-				waiter.finish(Waiter.Outcome.failed(FailureReason.HELD, this.holder));
-			}
+	}
+
+	private void decideOldest(int lastPosition) {
+		Waiter waiter = this.undecided.iterator().next();
+		this.undecided.remove(waiter);
+		if (waiter.canWait()) {
+			this.waiting.add(waiter);
+			waiter.onQueued(this.holder, lastPosition + this.waiting.size());
+		}
+		else {
+			waiter.finish(Waiter.Outcome.failed(FailureReason.HELD, this.holder));
 		}
 	}
 

@@ -46,6 +46,9 @@ final class Waiter {
 
 	private final long createdAt;
 
+	/** When this waiter was created, or the last response before it changed queues. */
+	private volatile long silentSince;
+
 	private final String threadName = Thread.currentThread().getName();
 
 	private final long threadId = Thread.currentThread().getId();
@@ -106,6 +109,7 @@ final class Waiter {
 		this.outageTracker = outageTracker;
 		this.threadLeases = threadLeases;
 		this.createdAt = timer.nanoTime();
+		this.silentSince = this.createdAt;
 		boolean mayDeadlock = timeoutNanos == NO_TIMEOUT && !isLeadership();
 		this.implicitTimeout = mayDeadlock && threadLeases.isInTransaction();
 		this.timeoutNanos = this.implicitTimeout ? deadlockThresholdNanos() : timeoutNanos;
@@ -145,7 +149,18 @@ final class Waiter {
 	// Called by the queue during a transition
 
 	void onEnqueued(Queue queue) {
+		this.silentSince = silentSince();
 		this.queue = queue;
+	}
+
+	/** Time behind other requests is not an outage while the store responds to them. */
+	private long silentSince() {
+		Long respondedAt = (this.queue != null) ? requireQueue().respondedAt() : null;
+		return (respondedAt != null && respondedAt - this.silentSince > 0) ? respondedAt : this.silentSince;
+	}
+
+	boolean isOlderThanCommandTimeout() {
+		return this.outageTracker.untilCommandTimeoutNanos(this.createdAt) <= 0;
 	}
 
 	void onSubmitted(SharedWaiterQueue submittedBy) {
@@ -310,16 +325,16 @@ final class Waiter {
 	}
 
 	/**
-	 * Ends the wait if the store has not reported whether the lock is held within the
-	 * command timeout or this waiter's timeout, whichever is longer. An untimed wait ends
-	 * through {@link #shouldGiveUp} instead.
+	 * Ends the first stage once this waiter's timeout has elapsed and the store has been
+	 * silent for the command timeout. An untimed wait ends through {@link #shouldGiveUp}
+	 * instead.
 	 */
 	private void enforceResponseTimeout() {
 		if (this.waitStarted.isDone() || this.timeoutNanos == NO_TIMEOUT) {
 			return;
 		}
 		long untilOwnTimeout = this.createdAt + this.timeoutNanos - this.timer.nanoTime();
-		long untilCommandTimeout = this.outageTracker.untilCommandTimeoutNanos(this.createdAt);
+		long untilCommandTimeout = this.outageTracker.untilCommandTimeoutNanos(silentSince());
 		long remainingNanos = Math.max(untilOwnTimeout, untilCommandTimeout);
 		if (remainingNanos <= 0) {
 			withdraw(FailureReason.TIMED_OUT);
@@ -401,6 +416,9 @@ final class Waiter {
 	 * {@link SharedWaiterQueue} until it is submitted to a state machine.
 	 */
 	interface Queue {
+
+		/** Returns the time of the last response that left waiters undecided, if any. */
+		@Nullable Long respondedAt();
 
 		/** Handles the timeout of a waiter whose wait has started. */
 		void onTimeout(Waiter waiter);

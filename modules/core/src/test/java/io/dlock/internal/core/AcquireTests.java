@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
+import io.dlock.FailureReason;
 import io.dlock.Lease;
 import io.dlock.LockKind;
 import io.dlock.LockOptions;
@@ -25,6 +26,8 @@ import org.springframework.boot.test.system.OutputCaptureExtension;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.mockito.BDDMockito.willAnswer;
+import static org.mockito.Mockito.mock;
 
 /**
  * Tests for a {@link LockStateMachine} that is acquiring its lock.
@@ -309,6 +312,40 @@ class AcquireTests {
 		assertThat(second).as("the lock may have been freed since the first request").isNotDone();
 		this.fixture.nextAcquire().granted(100);
 		assertThat(second.join()).isPresent();
+	}
+
+	@Test
+	void timeBehindEarlierRequestDoesNotCountTowardsCommandTimeout() {
+		Duration roundTrip = Duration.ofMillis(1500);
+		CompletableFuture<Optional<Lease>> first = this.fixture.tryAcquire("a");
+		CompletableFuture<Optional<Lease>> second = this.fixture.tryAcquire("a", SHORT);
+		this.fixture.time.advance(roundTrip);
+		this.fixture.nextAcquire().held();
+		assertThat(first).isCompletedWithValue(Optional.empty());
+		this.fixture.time.advance(roundTrip);
+		this.fixture.nextAcquire().queued(RegistryFixture.TTL);
+		this.fixture.time.advance(Duration.ZERO);
+		this.fixture.nextRelease().confirmed();
+		assertThat(second).isCompletedWithValue(Optional.empty());
+	}
+
+	@Test
+	void interruptThatLosesRaceWithGrantIsRestored() throws InterruptedException {
+		ActiveLocks locks = this.fixture.registry.session("a").locks();
+		LeaseDefinition definition = ((DefaultDistributedLock) this.fixture.registry.obtain("a")).definition();
+		Waiter waiter = locks.enqueue(locks.createWaiter(definition, Waiter.NO_TIMEOUT));
+		// The grant arrives when the waiter has consumed the interrupt and tries to
+		// leave.
+		Waiter.Queue queue = mock();
+		willAnswer((invocation) -> {
+			this.fixture.nextAcquire().granted(100);
+			return null;
+		}).given(queue).dequeue(waiter, FailureReason.INTERRUPTED);
+		waiter.onEnqueued(queue);
+		Thread.currentThread().interrupt();
+		HeldLease lease = waiter.await(true);
+		assertThat(Thread.interrupted()).isTrue();
+		assertThat(lease.isValid()).isTrue();
 	}
 
 	// The store is unavailable

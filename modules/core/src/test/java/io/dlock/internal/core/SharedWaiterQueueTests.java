@@ -13,6 +13,8 @@ import io.dlock.LockStoreUnavailableException;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -175,6 +177,30 @@ class SharedWaiterQueueTests {
 		this.fixture.time.advance(SHORT);
 		this.fixture.nextAcquire().granted(100);
 		assertThat(second).matches(this::isAcquired);
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "1, 0", "1, 1", "1, 3", READER + ", 0", READER + ", 1", READER + ", 3" })
+	void backlogTimesOutWhileStoreGrantsEarlierRequests(int limit, int timeoutSeconds) {
+		Duration timeout = Duration.ofSeconds(timeoutSeconds);
+		List<CompletableFuture<Optional<HeldLease>>> backlog = request(6 * MAX_REQUESTS, limit, timeout.plusMillis(1));
+		CompletableFuture<Optional<HeldLease>> last = request(limit, timeout);
+		for (int round = 0; round < 4; round++) {
+			this.fixture.time.advance(Duration.ofMillis(800));
+			this.fixture.store.drain(StubLockStore.Acquire.class).forEach((request) -> request.granted(100));
+		}
+		assertThat(last).isCompletedWithValue(Optional.empty());
+		assertThat(backlog).allSatisfy((waiter) -> assertThat(waiter).isCompleted());
+	}
+
+	@Test
+	void backlogReportsOutageOneCommandTimeoutAfterLastResponse() {
+		request(1, 1, LONG);
+		List<CompletableFuture<Optional<HeldLease>>> backlog = request(10, 1, SHORT);
+		this.fixture.time.advance(SHORT.dividedBy(2));
+		this.fixture.nextAcquire().granted(100);
+		this.fixture.time.advance(RegistryFixture.SETTINGS.commandTimeout());
+		assertFailed(backlog, LockStoreUnavailableException.class);
 	}
 
 	@Test

@@ -109,6 +109,13 @@ final class StubLockStore implements LockStore {
 		return type.cast(next);
 	}
 
+	/** Removes all commands, and returns those of the given type. */
+	<C extends Command> List<C> drain(Class<C> type) {
+		List<C> commands = this.sent.stream().filter(type::isInstance).map(type::cast).toList();
+		this.sent.clear();
+		return commands;
+	}
+
 	/** Waits for the next command of another thread. */
 	<C extends Command> C await(Class<C> type) {
 		Awaitility.await("a " + type.getSimpleName()).until(() -> !isIdle());
