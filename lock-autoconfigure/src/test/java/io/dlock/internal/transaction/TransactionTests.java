@@ -38,6 +38,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
@@ -54,18 +55,22 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.dao.ConcurrencyFailureException;
+import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseBuilder;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseType;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.mock.web.MockHttpServletRequest;
+import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.support.OpenEntityManagerInViewInterceptor;
 import org.springframework.resilience.annotation.EnableResilientMethods;
 import org.springframework.resilience.annotation.Retryable;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.UnexpectedRollbackException;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.DefaultTransactionStatus;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
@@ -687,6 +692,33 @@ class TransactionTests {
 			this.service.locked();
 		});
 		assertThat(output).contains("'import' ran under lock");
+	}
+
+	/** The commit may have succeeded, as it does here, so it must not be retried. */
+	@ParameterizedTest
+	@CsvSource({ "true, true", "false, true", "false, false" })
+	void commitWithUnknownOutcomeIsNotReportedAsRetryable(boolean translated, boolean rollbackOnCommitFailure,
+			@Autowired SpringTransactionBinding binding) {
+		RuntimeException connectionFailure = translated ? new DataAccessResourceFailureException("Connection reset")
+				: new TransactionSystemException("Connection reset");
+		JpaTransactionManager unreliable = new JpaTransactionManager(this.entityManager.getEntityManagerFactory()) {
+
+			@Override
+			protected void doCommit(DefaultTransactionStatus status) {
+				super.doCommit(status);
+				onOtherThread(() -> TransactionTests.this.testLocks.expire("work"));
+				throw connectionFailure;
+			}
+
+		};
+		unreliable.setRollbackOnCommitFailure(rollbackOnCommitFailure);
+		unreliable.addListener(binding);
+		Throwable failure = catchThrowable(() -> this.locks.obtain("work").call(() -> {
+			new TransactionTemplate(unreliable).executeWithoutResult((status) -> pay());
+			return "done";
+		}));
+		assertThat(failure).isSameAs(connectionFailure);
+		assertThat(payments()).isEqualTo(1);
 	}
 
 	private void inTransaction(Runnable work) {

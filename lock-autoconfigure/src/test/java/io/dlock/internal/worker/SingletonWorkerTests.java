@@ -1,6 +1,8 @@
 package io.dlock.internal.worker;
 
 import java.io.IOException;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -409,7 +411,8 @@ class SingletonWorkerTests {
 
 	@ParameterizedTest
 	@ValueSource(classes = { TransactionalClass.class, AsyncWorker.class, PrivateWorker.class, SameKey.class,
-			HiddenWorker.class, PrototypeImports.class, ScopedImports.class, RefreshableImports.class })
+			HiddenWorker.class, PrototypeImports.class, ScopedImports.class, RefreshableImports.class,
+			TwoWorkers.class })
 	void startupWhenWorkerIsInvalidFails(Class<?> type) {
 		assertThatException().isThrownBy(() -> run(type))
 			.withStackTraceContaining(type.getAnnotation(ExpectedFailure.class).value());
@@ -683,7 +686,7 @@ class SingletonWorkerTests {
 	}
 
 	/** A fragment of the expected error message. */
-	@java.lang.annotation.Retention(java.lang.annotation.RetentionPolicy.RUNTIME)
+	@Retention(RetentionPolicy.RUNTIME)
 	@interface ExpectedFailure {
 
 		String value();
@@ -767,6 +770,22 @@ class SingletonWorkerTests {
 
 		@SingletonWorker("feed")
 		void two() {
+		}
+
+	}
+
+	@Retention(RetentionPolicy.RUNTIME)
+	@SingletonWorker("stock")
+	@interface StockWorker {
+
+	}
+
+	@ExpectedFailure("two annotations")
+	static class TwoWorkers {
+
+		@StockWorker
+		@SingletonWorker("orders")
+		public void run() {
 		}
 
 	}

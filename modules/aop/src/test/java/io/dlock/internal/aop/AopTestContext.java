@@ -10,6 +10,7 @@ import java.util.function.Supplier;
 import io.dlock.event.LockEvent;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.InternalRegistry;
+import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.reactive.ReactorAdvice;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.micrometer.observation.ObservationRegistry;
@@ -27,7 +28,7 @@ public class AopTestContext {
 
 	protected final ObservationRegistry observations = ObservationRegistry.create();
 
-	public final InMemoryLocks locks = new InMemoryLocks(this::record);
+	public final InMemoryLocks locks;
 
 	/** Stands in for the lookup of the {@link ObservationRegistry} bean. */
 	public volatile Supplier<ObservationRegistry> observationLookup = () -> this.observations;
@@ -49,7 +50,13 @@ public class AopTestContext {
 
 	/** Creates a context that waits at most this long for interrupted methods to end. */
 	public AopTestContext(Duration stopTimeout) {
+		this(stopTimeout, Duration.ofSeconds(10));
+	}
+
+	public AopTestContext(Duration stopTimeout, Duration ttl) {
 		this.stopTimeout = stopTimeout;
+		this.locks = new InMemoryLocks(new RegistrySettings("test", ttl, Duration.ofSeconds(2)), List.of(this::record));
+		this.locks.registry().start();
 		this.beans.registerBean(AopTestContext.class, () -> this);
 		this.beans.registerBean(LockAttributeSource.class, this::createAttributeSource);
 		this.beans.registerBean(LockAnnotationBeanPostProcessor.class, () -> {

@@ -3,95 +3,71 @@ package io.dlock.internal.aop;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 
-import io.dlock.annotation.SingletonJob;
-import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
 import io.dlock.annotation.WithPermit;
-import io.dlock.autoconfigure.DlockAutoConfiguration;
 import jakarta.annotation.PostConstruct;
 import jakarta.annotation.PreDestroy;
 import org.aopalliance.intercept.MethodInterceptor;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.InitializingBean;
-import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.test.context.runner.ApplicationContextRunner;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Bean;
 
-import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 /**
  * Tests for {@link IgnoredAnnotationValidator}.
  */
 class IgnoredAnnotationValidatorTests {
 
-	private final ApplicationContextRunner runner = new ApplicationContextRunner()
-		.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class))
-		.withPropertyValues("dlock.store=memory");
+	private final AopTestContext context = new AopTestContext();
+
+	@AfterEach
+	void close() {
+		this.context.close();
+	}
 
 	@ParameterizedTest
 	@ValueSource(classes = { TwoComposed.class, ComposedOfTwo.class, DirectAndComposed.class, OverridesInterface.class,
 			OverridesSuperclass.class, TwoInterfaces.class, InheritedAndInterface.class, GenericInterface.class,
-			ProxyOfTwoInterfaces.class, TwoJobs.class, TwoWorkers.class })
+			ProxyOfTwoInterfaces.class })
 	void startupWhenLockWouldBeIgnoredFails(Class<?> type) {
-		this.runner.withUserConfiguration(type)
-			.run((context) -> assertThat(context).getFailure()
-				.hasMessageContainingAll("two annotations", "(orders)", "(stock)"));
+		assertThatThrownBy(() -> this.context.start(type)).hasMessageContainingAll("two annotations", "(orders)",
+				"(stock)");
 	}
 
 	@ParameterizedTest
 	@ValueSource(classes = { OverridesWithPermits.class, OverridesWithShared.class })
 	void startupWhenOverrideChangesPermitsOrSharedFails(Class<?> type) {
-		this.runner.withUserConfiguration(type)
-			.run((context) -> assertThat(context).getFailure()
-				.hasMessageContaining("a different value for permits or shared"));
-	}
-
-	@Test
-	void startupWhenInterfaceDeclaresAnotherAnnotationTypeFails() {
-		this.runner.withUserConfiguration(JobOverridesLock.class)
-			.run((context) -> assertThat(context).getFailure()
-				.rootCause()
-				.hasMessageContaining("@WithLock cannot be combined with @SingletonJob"));
+		assertThatThrownBy(() -> this.context.start(type))
+			.hasMessageContaining("a different value for permits or shared");
 	}
 
 	@Test
 	void startupWhenComposedAnnotationIsOnTypeFails() {
-		this.runner.withUserConfiguration(OnType.class)
-			.run((context) -> assertThat(context).getFailure()
-				.rootCause()
-				.hasMessageContaining("Move @OrdersLock to the methods"));
+		assertThatThrownBy(() -> this.context.start(OnType.class)).rootCause()
+			.hasMessageContaining("Move @OrdersLock to the methods");
 	}
 
 	@ParameterizedTest
 	@ValueSource(classes = { LockedPostConstruct.class, LockedPreDestroy.class, LockedInitializingBean.class,
 			LockedDisposableBean.class, LockedInitMethod.class, LockedDestroyMethod.class })
 	void startupWhenLifecycleCallbackIsAnnotatedFailsBeforeItRuns(Class<?> type) {
-		this.runner.withUserConfiguration(type)
-			.run((context) -> assertThat(context).getFailure()
-				.rootCause()
-				.hasMessageContaining("Spring invokes lifecycle callbacks without the proxy"));
+		assertThatThrownBy(() -> this.context.start(type)).rootCause()
+			.hasMessageContaining("Spring invokes lifecycle callbacks without the proxy");
 	}
 
 	@ParameterizedTest
 	@ValueSource(classes = { Repeated.class, Refined.class, Migration.class })
 	void startupWhenEveryDeclaredLockIsAcquiredSucceeds(Class<?> type) {
-		this.runner.withUserConfiguration(type).run((context) -> assertThat(context).hasNotFailed());
-	}
-
-	@Test
-	@ExtendWith(OutputCaptureExtension.class)
-	void startupWhenOverridingJobReplacesKeyLogsWarning(CapturedOutput output) {
-		this.runner.withUserConfiguration(ReplacesJobKey.class).run((context) -> assertThat(context).hasNotFailed());
-		assertThat(output).containsOnlyOnce("the inherited key is not acquired")
-			.containsPattern("WARN .*\\(stock\\) .* overrides @SingletonJob\\(orders\\)");
+		this.context.beans.register(type);
+		assertThatNoException().isThrownBy(this.context.beans::refresh);
 	}
 
 	@Retention(RetentionPolicy.RUNTIME)
@@ -110,18 +86,6 @@ class IgnoredAnnotationValidatorTests {
 	@OrdersLock
 	@StockLock
 	@interface BothLocks {
-
-	}
-
-	@Retention(RetentionPolicy.RUNTIME)
-	@SingletonJob(key = "stock")
-	@interface StockJob {
-
-	}
-
-	@Retention(RetentionPolicy.RUNTIME)
-	@SingletonWorker("stock")
-	@interface StockWorker {
 
 	}
 
@@ -240,33 +204,6 @@ class IgnoredAnnotationValidatorTests {
 
 	}
 
-	static class TwoJobs {
-
-		@StockJob
-		@SingletonJob(key = "orders")
-		public void run() {
-		}
-
-	}
-
-	static class TwoWorkers {
-
-		@StockWorker
-		@SingletonWorker("orders")
-		public void run() {
-		}
-
-	}
-
-	static class JobOverridesLock implements Orders {
-
-		@Override
-		@SingletonJob(key = "orders")
-		public void run() {
-		}
-
-	}
-
 	static class Repeated implements Orders {
 
 		@Override
@@ -281,22 +218,6 @@ class IgnoredAnnotationValidatorTests {
 
 		@Override
 		@WithLock(key = { "orders", "stock" }, maxHold = "1m")
-		public void run() {
-		}
-
-	}
-
-	interface OrdersJob {
-
-		@SingletonJob(name = "orders")
-		void run();
-
-	}
-
-	static class ReplacesJobKey implements OrdersJob {
-
-		@Override
-		@SingletonJob(key = "stock")
 		public void run() {
 		}
 
@@ -335,7 +256,7 @@ class IgnoredAnnotationValidatorTests {
 	static class LockedPreDestroy {
 
 		@PreDestroy
-		@SingletonJob
+		@WithPermit(permits = "1")
 		public void cleanUp() {
 		}
 

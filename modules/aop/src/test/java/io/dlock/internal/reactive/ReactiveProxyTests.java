@@ -3,10 +3,11 @@ package io.dlock.internal.reactive;
 import java.util.function.Supplier;
 
 import io.dlock.annotation.WithLock;
-import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.context.CurrentLock;
+import io.dlock.internal.aop.AopTestContext;
 import io.dlock.reactive.ReactiveLocks;
 import org.aopalliance.intercept.MethodInterceptor;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
@@ -15,8 +16,6 @@ import org.springframework.aop.framework.autoproxy.DefaultAdvisorAutoProxyCreato
 import org.springframework.aop.support.AopUtils;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
-import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.core.Ordered;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -26,28 +25,28 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 class ReactiveProxyTests {
 
-	private final ApplicationContextRunner runner = new ApplicationContextRunner()
-		.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class))
-		.withPropertyValues("dlock.store=memory")
-		.withBean("service", Service.class);
+	private final AopTestContext context = new AopTestContext();
+
+	@AfterEach
+	void close() {
+		this.context.close();
+	}
 
 	@Test
 	void methodBehindGenericInterfaceIsLocked() {
-		this.runner.withPropertyValues("spring.aop.proxy-target-class=false").run((context) -> {
-			Supplier<?> service = context.getBean("service", Supplier.class);
-			assertThat(AopUtils.isJdkDynamicProxy(service)).isTrue();
-			assertThat(((Mono<?>) service.get()).block()).isEqualTo("a");
-		});
+		this.context.beans.registerBean("service", Service.class);
+		this.context.beans.refresh();
+		Supplier<?> service = this.context.beans.getBean("service", Supplier.class);
+		assertThat(AopUtils.isJdkDynamicProxy(service)).isTrue();
+		assertThat(((Mono<?>) service.get()).block()).isEqualTo("a");
 	}
 
 	@Test
 	void resubscriptionThroughDeferringAdviceIsLocked() {
-		this.runner.withBean(DefaultAdvisorAutoProxyCreator.class, ReactiveProxyTests::proxyCreator)
-			.withBean(Advisor.class, ReactiveProxyTests::deferringAdvisor)
-			.run((context) -> {
-				Mono<String> call = context.getBean(Service.class).get();
-				assertThat(call.repeat(2).collectList().block()).containsExactly("a", "a", "a");
-			});
+		this.context.beans.registerBean(DefaultAdvisorAutoProxyCreator.class, ReactiveProxyTests::proxyCreator);
+		this.context.beans.registerBean(Advisor.class, ReactiveProxyTests::deferringAdvisor);
+		Mono<String> call = this.context.start(Service.class).get();
+		assertThat(call.repeat(2).collectList().block()).containsExactly("a", "a", "a");
 	}
 
 	private static DefaultAdvisorAutoProxyCreator proxyCreator() {

@@ -14,12 +14,10 @@ import io.dlock.LockLostException;
 import io.dlock.LockRegistry;
 import io.dlock.LockTimeoutException;
 import io.dlock.StaleLockException;
-import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.annotation.WithPermit;
-import io.dlock.autoconfigure.DlockAutoConfiguration;
-import io.dlock.context.CurrentJob;
 import io.dlock.context.CurrentLock;
+import io.dlock.internal.aop.AopTestContext;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.Operator;
 import io.dlock.internal.testsupport.InMemoryLocks;
@@ -37,10 +35,6 @@ import reactor.core.scheduler.Schedulers;
 import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
-import org.springframework.boot.WebApplicationType;
-import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
-import org.springframework.boot.builder.SpringApplicationBuilder;
-import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.security.access.AccessDeniedException;
@@ -64,22 +58,23 @@ import static org.mockito.Mockito.mock;
  */
 class ReactiveLockTests {
 
-	private static ConfigurableApplicationContext context;
+	private static AopTestContext context;
 
-	private final Service service = context.getBean(Service.class);
+	private final Service service = context.beans.getBean(Service.class);
 
-	private final InMemoryLocks locks = context.getBean(InMemoryLocks.class);
+	private final InMemoryLocks locks = context.locks;
 
 	private final LockRegistry registry = this.locks.registry();
 
-	private final TestTransactionManager transactions = context.getBean(TestTransactionManager.class);
+	private final TestTransactionManager transactions = context.beans.getBean(TestTransactionManager.class);
 
 	private final Work work = new Work();
 
 	@BeforeAll
 	static void start() {
-		context = new SpringApplicationBuilder(Application.class).web(WebApplicationType.NONE)
-			.run("--dlock.store=memory", "--spring.application.name=shop", "--dlock.wait-timeout=1h", "--dlock.ttl=1h");
+		context = new AopTestContext(AopTestContext.TIMEOUT, Duration.ofHours(1));
+		context.setProperty("dlock.wait-timeout", "1h");
+		context.start(Application.class);
 	}
 
 	@AfterAll
@@ -431,11 +426,6 @@ class ReactiveLockTests {
 	}
 
 	@Test
-	void transactionalJobRunsOnToItsCommitCheck() {
-		assertRunsOnAndRollsBack(this.service.transactionalJob(this.work.mono()), "a", StaleLockException.class);
-	}
-
-	@Test
 	void workInCallerTransactionRunsOnUntilItEnds() {
 		assertRunsOnAndRollsBack(this.service.inTransaction(this.service.mono("a", this.work::mono)), "a",
 				LockLostException.class);
@@ -513,8 +503,6 @@ class ReactiveLockTests {
 		this.locks.holdElsewhere("a");
 		assertThatExceptionOfType(AccessDeniedException.class)
 			.isThrownBy(this.service.secured(() -> Mono.just("ran")).contextWrite(role("GUEST"))::block);
-		assertThatExceptionOfType(AccessDeniedException.class)
-			.isThrownBy(this.service.securedJob().contextWrite(role("GUEST"))::block);
 	}
 
 	@Test
@@ -523,26 +511,6 @@ class ReactiveLockTests {
 		Mono<Boolean> call = this.service.secured(() -> Mono.just(held.add(isHeld("a"))));
 		call.repeat(3).contextWrite(role("ADMIN")).blockLast();
 		assertThat(held).containsExactly(true, true, true, true);
-	}
-
-	// Direct calls of jobs
-
-	@Test
-	void directCallOfJobRunsIfLockIsFree() {
-		assertThat(this.service.securedJob().contextWrite(role("ADMIN")).block()).isEqualTo(1);
-	}
-
-	@Test
-	void directCallOfJobCompletesEmptyIfLockIsHeld() {
-		this.locks.holdElsewhere("tenant:a");
-		assertThat(this.service.perTenant("a", Mono.just("ran")).block()).isNull();
-	}
-
-	@Test
-	void timeoutInsideJobIsNotMistakenForSkip() {
-		this.locks.holdElsewhere("a");
-		assertThatExceptionOfType(LockTimeoutException.class)
-			.isThrownBy(this.service.perTenant("a", this.service.both("a", "b"))::block);
 	}
 
 	private Disposable start(Publisher<?> call) {
@@ -586,7 +554,6 @@ class ReactiveLockTests {
 	}
 
 	@Configuration(proxyBeanMethods = false)
-	@ImportAutoConfiguration(DlockAutoConfiguration.class)
 	@EnableTransactionManagement
 	@EnableReactiveMethodSecurity
 	@Import({ Service.class, TestTransactionManager.class })
@@ -644,12 +611,6 @@ class ReactiveLockTests {
 			return body.get();
 		}
 
-		@SingletonJob(key = "a")
-		@Transactional
-		Mono<String> transactionalJob(Mono<String> body) {
-			return body;
-		}
-
 		@WithLock("#{#key}")
 		@Transactional(propagation = Propagation.REQUIRES_NEW)
 		Mono<String> inNewTransaction(String key) {
@@ -670,17 +631,6 @@ class ReactiveLockTests {
 		@PreAuthorize("hasRole('ADMIN')")
 		<T> Mono<T> secured(Supplier<Mono<T>> body) {
 			return body.get();
-		}
-
-		@SingletonJob(key = "a", waitTimeout = "1h")
-		@PreAuthorize("hasRole('ADMIN')")
-		Mono<Integer> securedJob() {
-			return ReactiveLocks.fromCallable(CurrentJob::attempt);
-		}
-
-		@SingletonJob(key = "tenant:#{#tenant}")
-		Mono<String> perTenant(String tenant, Mono<String> body) {
-			return body;
 		}
 
 	}

@@ -17,9 +17,9 @@ import org.springframework.transaction.reactive.TransactionSynchronizationManage
  * A reactive transaction manager that records its outcomes, and whose commits and
  * rollbacks a test can delay. Like R2DBC, it begins a transaction on another thread.
  */
-class TestTransactionManager extends AbstractReactiveTransactionManager {
+public class TestTransactionManager extends AbstractReactiveTransactionManager {
 
-	final List<String> outcomes = new CopyOnWriteArrayList<>();
+	public final List<String> outcomes = new CopyOnWriteArrayList<>();
 
 	/** A commit or rollback takes until this future completes. */
 	volatile CompletableFuture<Void> completion = CompletableFuture.completedFuture(null);

@@ -25,11 +25,13 @@ import io.dlock.internal.job.execution.ExecutionClaimer;
 import io.dlock.internal.job.execution.JobInterceptor;
 import io.dlock.internal.reactive.ReactorAdvice;
 import io.micrometer.observation.ObservationRegistry;
+import jakarta.annotation.PreDestroy;
 import kotlin.Metadata;
 import kotlin.coroutines.Continuation;
 import kotlin.sequences.Sequence;
 import org.assertj.core.api.Assertions;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -38,6 +40,8 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 import org.springframework.beans.factory.BeanCreationException;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.support.StaticApplicationContext;
@@ -113,6 +117,21 @@ class InvalidAnnotationTests {
 		try (AnnotationConfigApplicationContext context = start(type)) {
 			assertThat(context.getBeanDefinitionNames()).isNotEmpty();
 		}
+	}
+
+	@Test
+	void startupWhenAnnotationOfJobWouldBeIgnoredFails() {
+		assertRejected(TwoJobs.class, "two annotations");
+		assertRejected(JobOverridesLock.class, "@WithLock cannot be combined with @SingletonJob");
+		assertRejected(PreDestroyJob.class, "Spring invokes lifecycle callbacks without the proxy");
+	}
+
+	@Test
+	@ExtendWith(OutputCaptureExtension.class)
+	void startupWhenOverridingJobReplacesKeyLogsWarning(CapturedOutput output) {
+		start(ReplacesJobKey.class).close();
+		assertThat(output).containsOnlyOnce("the inherited key is not acquired")
+			.containsPattern("WARN .*\\(stock\\) .* overrides @SingletonJob\\(orders\\)");
 	}
 
 	/** Functions, iterators and streams may do work after the lock is released. */
@@ -483,6 +502,62 @@ class InvalidAnnotationTests {
 		@Override
 		@SingletonJob
 		public void run() {
+		}
+
+	}
+
+	@Retention(RetentionPolicy.RUNTIME)
+	@SingletonJob(key = "stock")
+	@interface StockJob {
+
+	}
+
+	interface Orders {
+
+		@WithLock("orders")
+		void run();
+
+	}
+
+	static class TwoJobs {
+
+		@StockJob
+		@SingletonJob(key = "orders")
+		public void run() {
+		}
+
+	}
+
+	static class JobOverridesLock implements Orders {
+
+		@Override
+		@SingletonJob(key = "orders")
+		public void run() {
+		}
+
+	}
+
+	static class ReplacesJobKey implements OrdersJob {
+
+		@Override
+		@SingletonJob(key = "stock")
+		public void run() {
+		}
+
+	}
+
+	interface OrdersJob {
+
+		@SingletonJob(name = "orders")
+		void run();
+
+	}
+
+	static class PreDestroyJob {
+
+		@PreDestroy
+		@SingletonJob
+		public void cleanUp() {
 		}
 
 	}

@@ -10,36 +10,30 @@ import io.dlock.Lease;
 import io.dlock.LeaseGroup;
 import io.dlock.LockLostException;
 import io.dlock.LockOptions;
-import io.dlock.LockRegistry;
 import io.dlock.LockTimeoutException;
 import io.dlock.StaleLockException;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.Operator;
 import io.dlock.internal.testsupport.InMemoryLocks;
-import jakarta.persistence.EntityManager;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
-import org.springframework.beans.factory.annotation.Autowired;
-import org.springframework.boot.test.context.SpringBootTest;
-import org.springframework.boot.test.context.SpringBootTest.WebEnvironment;
 import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.embedded.EmbeddedDatabase;
+import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseBuilder;
+import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseType;
 import org.springframework.jdbc.support.JdbcTransactionManager;
-import org.springframework.orm.jpa.JpaTransactionManager;
-import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
-import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
-import org.springframework.transaction.support.DefaultTransactionStatus;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -49,35 +43,37 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
 /**
- * Tests that a transaction cannot commit after its lock has been lost or released. Shares
- * its application context with {@link TransactionTests}.
+ * Tests that a transaction cannot commit after its lock has been lost or released.
  */
-@SpringBootTest(classes = TransactionTests.Application.class, webEnvironment = WebEnvironment.NONE,
-		properties = { "dlock.store=memory", "dlock.ttl=1s", "spring.autoconfigure.exclude=",
-				"spring.jpa.hibernate.ddl-auto=create", "spring.main.banner-mode=off" })
 class LostLockTests {
 
-	@Autowired
-	private LockRegistry locks;
+	private final InMemoryLocks testLocks = new InMemoryLocks();
 
-	@Autowired
-	private InMemoryLocks testLocks;
+	private final DefaultLockRegistry locks = this.testLocks.registry();
 
-	@Autowired
-	private JdbcTemplate jdbc;
+	private final EmbeddedDatabase database = new EmbeddedDatabaseBuilder().setType(EmbeddedDatabaseType.H2)
+		.generateUniqueName(true)
+		.build();
 
-	@Autowired
-	private EntityManager entityManager;
+	private final JdbcTemplate jdbc = new JdbcTemplate(this.database);
 
-	@Autowired
-	private PlatformTransactionManager transactionManager;
+	private final JdbcTransactionManager transactionManager = new JdbcTransactionManager(this.database);
 
-	@Autowired
-	private SpringTransactionBinding binding;
+	private final SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofSeconds(2),
+			(lease, transactionName) -> {
+			});
 
 	@BeforeEach
-	void deletePayments() {
-		this.jdbc.update("DELETE FROM payment");
+	void start() {
+		this.jdbc.execute("CREATE TABLE payment (id INT)");
+		this.binding.register(this.transactionManager);
+		this.locks.setTransactionBinding(this.binding);
+	}
+
+	@AfterEach
+	void close() {
+		this.testLocks.close();
+		this.database.shutdown();
 	}
 
 	@Test
@@ -162,7 +158,7 @@ class LostLockTests {
 		manager.addListener(this.binding);
 		this.testLocks.holdElsewhere("work");
 		assertThatExceptionOfType(LockTimeoutException.class).isThrownBy(() -> new TransactionTemplate(manager)
-			.executeWithoutResult((status) -> this.locks.obtain("work").call(() -> "never")));
+			.executeWithoutResult((status) -> this.locks.obtain("work").lock()));
 		assertThat(this.binding.isActive()).isFalse();
 		this.testLocks.releaseElsewhere("work");
 	}
@@ -223,44 +219,17 @@ class LostLockTests {
 		assertThat(payments()).isZero();
 	}
 
-	/** The commit may have succeeded, as it does here, so it must not be retried. */
-	@ParameterizedTest
-	@CsvSource({ "true, true", "false, true", "false, false" })
-	void commitWithUnknownOutcomeIsNotReportedAsRetryable(boolean translated, boolean rollbackOnCommitFailure) {
-		RuntimeException connectionFailure = translated ? new DataAccessResourceFailureException("Connection reset")
-				: new TransactionSystemException("Connection reset");
-		JpaTransactionManager unreliable = new JpaTransactionManager(this.entityManager.getEntityManagerFactory()) {
-
-			@Override
-			protected void doCommit(DefaultTransactionStatus status) {
-				super.doCommit(status);
-				lose(Loss.EXPIRED);
-				throw connectionFailure;
-			}
-
-		};
-		unreliable.setRollbackOnCommitFailure(rollbackOnCommitFailure);
-		unreliable.addListener(this.binding);
-		Throwable failure = catchThrowable(() -> this.locks.obtain("work").call(() -> {
-			new TransactionTemplate(unreliable).executeWithoutResult((status) -> pay());
-			return "done";
-		}));
-		assertThat(failure).isSameAs(connectionFailure);
-		assertThat(payments()).isEqualTo(1);
-	}
-
 	/**
 	 * The transaction cannot complete until stop() returns, so waiting would deadlock.
 	 */
 	@ParameterizedTest
 	@EnumSource(names = { "REQUIRED", "REQUIRES_NEW", "NOT_SUPPORTED" })
 	void stopInTransactionDoesNotWaitForItsLocks(Propagation inner) {
-		DefaultLockRegistry registry = (DefaultLockRegistry) this.locks;
 		assertThatExceptionOfType(IllegalMonitorStateException.class)
 			.isThrownBy(() -> inTransaction(Propagation.REQUIRED, () -> {
 				this.locks.obtain("work").call(() -> "done");
-				inTransaction(inner, () -> registry.stop(Duration.ofHours(1), Duration.ofSeconds(1)));
-				registry.start();
+				inTransaction(inner, () -> this.locks.stop(Duration.ofHours(1), Duration.ofSeconds(1)));
+				this.locks.start();
 			}));
 	}
 
@@ -278,7 +247,7 @@ class LostLockTests {
 
 	/** Causes the loss from another thread, outside the transaction. */
 	private void lose(Loss loss) {
-		CompletableFuture.runAsync(() -> loss.trigger(this.testLocks, (DefaultLockRegistry) this.locks)).join();
+		CompletableFuture.runAsync(() -> loss.trigger(this.testLocks, this.locks)).join();
 		Awaitility.await().until(() -> this.locks.leases().isEmpty());
 	}
 
