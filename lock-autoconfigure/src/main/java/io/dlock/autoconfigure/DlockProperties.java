@@ -91,8 +91,8 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	public void afterPropertiesSet() {
 		checkAddress();
 		checkTimes();
-		throwIf(!this.keyPrefix.matches("[^{}\\s]+"), "key-prefix", this.keyPrefix,
-				"The prefix must not be empty or contain braces or whitespace. Use a value such as 'dlock:'.");
+		throwIf(!this.keyPrefix.matches("[^{}\\s\\p{C}]+"), "key-prefix", this.keyPrefix,
+				"The prefix must not be empty or contain braces, whitespace or control characters. Use a value such as 'dlock:'.");
 		this.leaderElection.keys()
 			.forEach((key) -> throwIf(key.isBlank() || key.startsWith("}"), "leader-election.keys", key,
 					"A key must not be blank or start with '}'."));

@@ -90,8 +90,9 @@ class DlockPropertiesTests {
 					dlock.replicas.ack-timeout=0ms | dlock.replicas.ack-timeout | 0ms | The timeout must be at least 1ms.
 					dlock.replicas.min-acks=1 dlock.replicas.ack-timeout=2s | dlock.replicas.ack-timeout | 2s | The timeout must be less than both dlock.command-timeout and half of dlock.ttl.
 					dlock.replicas.min-acks=1 dlock.ttl=900ms | dlock.replicas.ack-timeout | 500ms | The timeout must be less than both dlock.command-timeout and half of dlock.ttl.
-					dlock.key-prefix=a{b}: | dlock.key-prefix | a{b}: | The prefix must not be empty or contain braces or whitespace. Use a value such as 'dlock:'.
-					dlock.key-prefix= | dlock.key-prefix | "" | The prefix must not be empty or contain braces or whitespace. Use a value such as 'dlock:'.
+					dlock.key-prefix=a{b}: | dlock.key-prefix | a{b}: | The prefix must not be empty or contain braces, whitespace or control characters. Use a value such as 'dlock:'.
+					dlock.key-prefix=a\u0085b | dlock.key-prefix | a\u0085b | The prefix must not be empty or contain braces, whitespace or control characters. Use a value such as 'dlock:'.
+					dlock.key-prefix= | dlock.key-prefix | "" | The prefix must not be empty or contain braces, whitespace or control characters. Use a value such as 'dlock:'.
 					dlock.leader-election.keys[0]=a dlock.leader-election.keys[1]= | dlock.leader-election.keys | "" | A key must not be blank or start with '}'.
 					dlock.leader-election.keys[0]=}a | dlock.leader-election.keys | }a | A key must not be blank or start with '}'.
 					dlock.leader-election.keys=a-${NO_REGION} | dlock.leader-election.keys | a-${NO_REGION} | Define the property or environment variable that it refers to.

@@ -38,6 +38,7 @@ import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.LockStore.LockListing;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.Metadata;
+import io.dlock.internal.store.StoredText;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,8 +51,6 @@ import org.jspecify.annotations.Nullable;
 public class DefaultLockRegistry implements InternalRegistry {
 
 	private static final SecureRandom random = new SecureRandom();
-
-	private static final int MAX_KEY_LENGTH = 500;
 
 	private final LockStore store;
 
@@ -205,7 +204,7 @@ public class DefaultLockRegistry implements InternalRegistry {
 	/** Creates a unique ID without whitespace, which separates fields in the store. */
 	private String newInstanceId() {
 		String name = this.settings.instanceId().replaceAll("[\\s\\p{C}\\p{Z}]+", "-");
-		return name + "-" + Long.toString(random.nextLong() >>> 1, 36);
+		return StoredText.sanitize(name) + "-" + Long.toString(random.nextLong() >>> 1, 36);
 	}
 
 	/**
@@ -381,39 +380,14 @@ public class DefaultLockRegistry implements InternalRegistry {
 
 	/**
 	 * Rejects unsafe keys. In Redis, the key is the hash tag of the lock's data, which a
-	 * leading closing brace would leave empty. Unpaired surrogates all encode to the same
-	 * bytes, long keys waste memory, and control characters could forge log lines.
+	 * leading closing brace would leave empty.
 	 */
 	private static void validateKey(String key) {
-		if (!isValidKey(Objects.requireNonNull(key, "key"))) {
-			StringBuilder printable = new StringBuilder();
-			key.substring(0, Math.min(key.length(), 50))
-				.codePoints()
-				.forEach((codePoint) -> printable.appendCodePoint(isIllegalInKey(codePoint) ? '?' : codePoint));
-			throw new IllegalArgumentException("Invalid lock key '" + printable + "': a key must not be empty or"
-					+ " start with '}', and must have at most 500 characters, without control characters");
+		if (Objects.requireNonNull(key, "key").isEmpty() || key.charAt(0) == '}' || !StoredText.isValid(key)) {
+			throw new IllegalArgumentException(
+					"Invalid lock key '" + StoredText.sanitize(key) + "': a key must not be empty or"
+							+ " start with '}', and must have at most 500 characters, without control characters");
 		}
-	}
-
-	/** A loop, because a regular expression costs 0.4 microseconds for a short key. */
-	private static boolean isValidKey(String key) {
-		int length = 0;
-		for (int i = 0; i < key.length(); i = key.offsetByCodePoints(i, 1)) {
-			length++;
-			if (length > MAX_KEY_LENGTH || isIllegalInKey(key.codePointAt(i))) {
-				return false;
-			}
-		}
-		return length > 0 && key.charAt(0) != '}';
-	}
-
-	private static boolean isIllegalInKey(int codePoint) {
-		int type = Character.getType(codePoint);
-		boolean separator = type == Character.LINE_SEPARATOR || type == Character.PARAGRAPH_SEPARATOR;
-		boolean bidiControl = (codePoint >= 0x202a && codePoint <= 0x202e)
-				|| (codePoint >= 0x2066 && codePoint <= 0x2069);
-		boolean byteOrderMark = codePoint == 0xfeff;
-		return type == Character.CONTROL || type == Character.SURROGATE || separator || bidiControl || byteOrderMark;
 	}
 
 	// Metadata

@@ -7,10 +7,13 @@ import java.time.format.DateTimeFormatter;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -32,6 +35,14 @@ import org.jspecify.annotations.Nullable;
  * notifications}.
  */
 public final class StoredLock {
+
+	/**
+	 * Metadata is serialized as ASCII, because a Latin-1 database would reject an outcome
+	 * whose message contains "€". A leading space would continue the previous entry.
+	 */
+	private static final Pattern NEEDS_ESCAPE = Pattern.compile("^ |%|[^ -~\n]+");
+
+	private static final Pattern ESCAPE = Pattern.compile("%(\\p{XDigit}{4})");
 
 	/** Has a fixed length, so that formatted times sort chronologically. */
 	public static final DateTimeFormatter TIME_FORMAT = DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSSSSX")
@@ -80,7 +91,8 @@ public final class StoredLock {
 		for (String entry : snapshot.jobState().split("\n(?! )", -1)) {
 			String[] nameAndValue = entry.split("\n ", 2);
 			if (nameAndValue.length == 2) {
-				this.metadata.put(nameAndValue[0], Metadata.withToken(nameAndValue[1].replace("\n ", "\n")));
+				this.metadata.put(unescape(nameAndValue[0]),
+						Metadata.withToken(unescape(nameAndValue[1].replace("\n ", "\n"))));
 			}
 		}
 		this.deleteAfter = Objects.requireNonNullElse(snapshot.deleteAfter(), Instant.EPOCH);
@@ -92,10 +104,23 @@ public final class StoredLock {
 			.collect(Collectors.joining("\n"));
 		String jobState = this.metadata.entrySet()
 			.stream()
-			.map((entry) -> entry.getKey() + "\n " + entry.getValue().replace("\n", "\n "))
+			.map((entry) -> escape(entry.getKey()) + "\n " + escape(entry.getValue()).replace("\n", "\n "))
 			.collect(Collectors.joining("\n"));
 		return new SerializedLock((this.holder != null) ? this.holder.toString() : null, this.token,
 				toTimestamp(this.expiresAt), this.revoked, waitQueue, jobState, toTimestamp(this.deleteAfter));
+	}
+
+	private static String escape(String text) {
+		return NEEDS_ESCAPE.matcher(text)
+			.replaceAll((match) -> match.group()
+				.chars()
+				.mapToObj((each) -> "%" + HexFormat.of().toHexDigits((char) each))
+				.collect(Collectors.joining()));
+	}
+
+	private static String unescape(String text) {
+		return ESCAPE.matcher(text)
+			.replaceAll((match) -> Matcher.quoteReplacement(Character.toString(Integer.parseInt(match.group(1), 16))));
 	}
 
 	/** Returns and clears the grants whose instances have to be notified of a change. */

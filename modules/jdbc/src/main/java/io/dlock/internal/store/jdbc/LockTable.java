@@ -204,7 +204,7 @@ final class LockTable implements AutoCloseable {
 		for (Change change : changes) {
 			LockRow row = change.after();
 			LockColumn.ALL.forEach((column) -> values.add(column.valueIn(row.state())));
-			values.addAll(List.of(row.version(), row.id(), sanitize(row.name())));
+			values.addAll(List.of(row.version(), row.id(), row.name()));
 		}
 		return update(STATEMENT_TIMEOUT, sql, values);
 	}
@@ -312,11 +312,6 @@ final class LockTable implements AutoCloseable {
 		boolean result = this.denied;
 		this.denied = false;
 		return result;
-	}
-
-	/** Replaces NUL, which PostgreSQL rejects and an exception message can contain. */
-	static String sanitize(String text) {
-		return text.replace('\0', ' ');
 	}
 
 	/**

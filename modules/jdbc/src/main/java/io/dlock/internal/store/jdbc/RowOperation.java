@@ -139,7 +139,7 @@ final class RowOperation {
 	 * preserves fields that a newer version of dlock has added.
 	 */
 	private static String merge(String stored, String before, String after) {
-		return after.equals(before) ? stored : LockTable.sanitize(after);
+		return after.equals(before) ? stored : after;
 	}
 
 	/**

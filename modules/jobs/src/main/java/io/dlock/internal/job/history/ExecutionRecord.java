@@ -8,6 +8,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
+import io.dlock.internal.store.StoredText;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.util.StringUtils;
@@ -37,14 +38,11 @@ public record ExecutionRecord(Instant scheduledTime, Instant startedAt, @Nullabl
 
 	private static final String NO_DURATION = "-";
 
-	/** An exception message may quote a whole document. */
-	private static final int MAX_DETAIL_LENGTH = 500;
-
 	/** Creates a record with millisecond precision and a short, single-line detail. */
 	public ExecutionRecord {
 		scheduledTime = scheduledTime.truncatedTo(ChronoUnit.MILLIS);
 		startedAt = startedAt.truncatedTo(ChronoUnit.MILLIS);
-		detail = StringUtils.truncate(detail.replaceAll("\\s+", " "), MAX_DETAIL_LENGTH);
+		detail = StoredText.sanitize(detail.replaceAll("[\\s\\v]+", " "));
 	}
 
 	/**

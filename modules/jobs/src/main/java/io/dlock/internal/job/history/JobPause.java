@@ -5,6 +5,8 @@ import java.time.temporal.ChronoUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
+import io.dlock.internal.store.StoredText;
+
 /**
  * The latest pause or resumption of a job's schedule, which all instances share as
  * metadata of the job's lock.
@@ -23,9 +25,10 @@ public record JobPause(boolean active, Instant changedAt, String changedBy) {
 	 */
 	private static final Pattern FORMAT = Pattern.compile("(\\d{1,15}) (paused|resumed) by (.*)", Pattern.DOTALL);
 
-	/** Creates an instance with the precision that is stored, which is milliseconds. */
+	/** Creates an instance with millisecond precision and a sanitized user name. */
 	public JobPause {
 		changedAt = changedAt.truncatedTo(ChronoUnit.MILLIS);
+		changedBy = StoredText.sanitize(changedBy);
 	}
 
 	/** Parses stored metadata. Unreadable metadata is treated as absent. */

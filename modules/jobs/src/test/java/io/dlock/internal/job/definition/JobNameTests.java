@@ -64,6 +64,15 @@ class JobNameTests {
 			.withStackTraceContaining("Move the expression to the key attribute");
 	}
 
+	@ParameterizedTest(name = "{index}")
+	@ValueSource(strings = { "a\nb", "a\0b", "a\ud800b", "a\u2028b" })
+	void startupWhenNameCannotBeStoredFails(String text) {
+		this.context.setProperty("spring.application.name", text);
+		this.context.setProperty("report.lock", "daily-report");
+		assertThatException().isThrownBy(() -> this.context.start(Jobs.class))
+			.withStackTraceContaining("Invalid job name 'a?b:");
+	}
+
 	@Test
 	void placeholdersAreResolvedByCustomConfigurer() {
 		Properties properties = new Properties();

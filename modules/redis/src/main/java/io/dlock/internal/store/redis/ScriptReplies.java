@@ -24,7 +24,7 @@ final class ScriptReplies {
 
 	/** Captures the instance id, counter and first token; see {@code keys.lua}. */
 	private static final Pattern LOCK_VALUE = Pattern
-		.compile("([^\\s\\p{C}\\p{Z}]+):(\\d{1,18}) (\\d{1,16})( revoked)?");
+		.compile("([^\\s\\p{Cc}\\p{Cf}\\p{Z}]+):(\\d{1,18}) (\\d{1,16})( revoked)?");
 
 	/** The result of {@code PTTL} for a key that never expires. */
 	private static final long NO_EXPIRY = -1;
