@@ -44,7 +44,6 @@ class JavaSnippetTests {
 				Invoices invoices;
 				Tenants tenants;
 				Report report;
-				Settings settings;
 				Alerts alerts;
 				Catalog catalog;
 				Jobs jobs;
@@ -88,9 +87,6 @@ class JavaSnippetTests {
 				}
 				interface Report {
 					void write();
-				}
-				interface Settings {
-					String cron();
 				}
 				interface Alerts {
 					void send(String text);
@@ -141,6 +137,7 @@ class JavaSnippetTests {
 			import org.springframework.resilience.annotation.Retryable;
 			import org.springframework.scheduling.annotation.*;
 			import org.springframework.scheduling.support.CronTrigger;
+			import org.springframework.stereotype.Component;
 			import org.springframework.test.context.bean.override.mockito.MockitoBean;
 			import org.springframework.transaction.annotation.Transactional;
 			import org.springframework.util.backoff.*;
