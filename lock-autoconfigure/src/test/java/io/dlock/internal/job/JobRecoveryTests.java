@@ -28,6 +28,7 @@ import io.dlock.internal.job.operations.JobPoller;
 import io.dlock.internal.job.operations.JobReport;
 import io.dlock.testing.Timing;
 import io.dlock.testing.application.TestApplication;
+import io.dlock.testing.application.TestScheduling;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -43,8 +44,6 @@ import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Primary;
-import org.springframework.context.annotation.ProxyType;
-import org.springframework.context.annotation.Proxyable;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.EnableAsync;
 import org.springframework.scheduling.annotation.Scheduled;
@@ -248,7 +247,10 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	/** Behind a JDK proxy, Spring schedules the same interface method for both beans. */
 	@Test
 	void beansThatShareInterfaceHaveSeparateSchedules() {
-		TestApplication node = start(ExportConfiguration.class);
+		TestApplication node = this.applications.start("node",
+				List.of("dlock.store=memory", "spring.aop.proxy-target-class=false"), ExportConfiguration.class,
+				TestScheduling.class);
+		assertThat(node.context().getBean("yearlyExport")).isNotInstanceOf(YearlyExport.class);
 		assertThat(node.bean(JobOperations.class).describe()).extracting(JobReport::schedule)
 			.containsExactly("cron */5 * * * * *" + ZONE, "cron " + YEARLY + ZONE);
 	}
@@ -549,13 +551,11 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	static class ExportConfiguration {
 
 		@Bean
-		@Proxyable(ProxyType.INTERFACES)
 		Export frequentExport() {
 			return new FrequentExport();
 		}
 
 		@Bean
-		@Proxyable(ProxyType.INTERFACES)
 		Export yearlyExport() {
 			return new YearlyExport();
 		}

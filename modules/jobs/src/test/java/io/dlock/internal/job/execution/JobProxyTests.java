@@ -18,6 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.aop.framework.ProxyFactoryBean;
+import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.BeanCreationException;
 import org.springframework.beans.factory.annotation.Autowired;
@@ -68,7 +69,7 @@ class JobProxyTests {
 
 	@Test
 	void cglibProxyFindsAnnotationOnInterface() {
-		start(Transactions.class, ByInterface.class);
+		startWithCglibProxy(ByInterface.class);
 		ByInterface job = this.context.getBean(ByInterface.class);
 		assertThat(AopUtils.isCglibProxy(job)).isTrue();
 		job.job("a");
@@ -90,7 +91,7 @@ class JobProxyTests {
 	@Test
 	void bridgeMethodsAreNotSeparateJobs() {
 		this.context.registerBean("publicJob", PublicJob.class);
-		start(Transactions.class, NamedJob.class);
+		startWithCglibProxy(NamedJob.class);
 		this.context.getBean(NamedJob.class).job("a");
 		this.context.getBean(PublicJob.class).job();
 		assertThat(this.application.log()).containsExactly("acquired named:a", "released named:a", "acquired hidden",
@@ -143,6 +144,12 @@ class JobProxyTests {
 			((Job) this.context.getBean(name)).job();
 			assertThat(this.application.log()).as(name).containsExactly("acquired job", "work", "released job");
 		}
+	}
+
+	private void startWithCglibProxy(Class<?> component) {
+		this.context.registerBean(component,
+				(definition) -> definition.setAttribute(AutoProxyUtils.PRESERVE_TARGET_CLASS_ATTRIBUTE, true));
+		start();
 	}
 
 	private void start(Class<?>... components) {
