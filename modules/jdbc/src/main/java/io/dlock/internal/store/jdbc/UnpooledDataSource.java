@@ -205,7 +205,8 @@ public final class UnpooledDataSource extends DelegatingDataSource implements Re
 			properties.putAll(configuredProperties);
 		}
 		if (find(settings, "dataSourceClassName") instanceof String type) {
-			DataSource created = UtilityElf.createInstance(type, DataSource.class);
+			// HikariCP 6 has only the varargs overload.
+			DataSource created = UtilityElf.createInstance(type, DataSource.class, new Object[0]);
 			PropertyElf.setTargetFromProperties(created, properties);
 			return created;
 		}
