@@ -50,6 +50,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+import org.springframework.aot.hint.RuntimeHintsRegistrar;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.config.SingletonBeanRegistry;
@@ -112,6 +113,8 @@ class ArchitectureTests {
 		ArchRuleDefinition.classes()
 			.that()
 			.resideInAPackage(name)
+			.and()
+			.areNotAssignableTo(RuntimeHintsRegistrar.class)
 			.should()
 			.onlyDependOnClassesThat(DescribedPredicate.describe("are allowed", (type) -> {
 				JavaClass component = type.getBaseComponentType();
@@ -177,7 +180,8 @@ class ArchitectureTests {
 
 	private static boolean isConfiguration(JavaClass type) {
 		return type.isMetaAnnotatedWith(Configuration.class) || Stream
-			.of(Condition.class, ImportSelector.class, AutoConfigurationImportFilter.class, ConnectionDetails.class)
+			.of(Condition.class, ImportSelector.class, AutoConfigurationImportFilter.class, ConnectionDetails.class,
+					RuntimeHintsRegistrar.class)
 			.anyMatch(type::isAssignableTo);
 	}
 
@@ -196,7 +200,7 @@ class ArchitectureTests {
 			.that()
 			.resideInAPackage("io.dlock.internal.store.jdbc")
 			.and()
-			.haveNameNotMatching(".*\\.UnpooledDataSource\\b.*")
+			.haveNameNotMatching(".*\\.(UnpooledDataSource|JdbcRuntimeHints)\\b.*")
 			.should()
 			.dependOnClassesThat()
 			.haveNameMatching("(org.springframework|com.zaxxer).*")

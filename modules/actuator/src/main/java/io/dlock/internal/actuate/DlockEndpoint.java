@@ -19,6 +19,7 @@ import org.slf4j.LoggerFactory;
 import org.springframework.boot.actuate.endpoint.Access;
 import org.springframework.boot.actuate.endpoint.annotation.Endpoint;
 import org.springframework.boot.actuate.endpoint.annotation.ReadOperation;
+import org.springframework.context.annotation.ImportRuntimeHints;
 import org.springframework.util.Assert;
 
 /**
@@ -33,6 +34,7 @@ import org.springframework.util.Assert;
  * Instances are thread-safe.
  */
 @Endpoint(id = DlockEndpoint.ID, defaultAccess = Access.READ_ONLY)
+@ImportRuntimeHints(EndpointRuntimeHints.class)
 public class DlockEndpoint {
 
 	/**

@@ -211,8 +211,9 @@ public class LockedInvocation {
 	 * stop the work. Some subclasses only replace the default executor.
 	 */
 	private static boolean overridesCancel(CompletableFuture<?> future) {
-		Class<?> declaringClass = ClassUtils.getMethod(future.getClass(), "cancel", boolean.class).getDeclaringClass();
-		return declaringClass != CompletableFuture.class;
+		// A native image hides the method of a class that has no reflection hint.
+		var cancel = ClassUtils.getMethodIfAvailable(future.getClass(), "cancel", boolean.class);
+		return cancel != null && cancel.getDeclaringClass() != CompletableFuture.class;
 	}
 
 	/** Whether the store still reserves a lock until the work completes or it expires. */

@@ -62,23 +62,25 @@ public final class LoadedEntitiesWarning implements BiConsumer<TransactionalLeas
 	 */
 	private static boolean hasLoadedEntities(EntityManagerHolder holder) {
 		try {
-			Object context = call(holder.getEntityManager().getDelegate(), "getPersistenceContext");
-			for (Map.Entry<?, ?> entity : (Map.Entry<?, ?>[]) call(context, "reentrantSafeEntityEntries")) {
-				if (!call(entity.getValue(), "getLockMode").toString().equals("WRITE")) {
+			Object context = call(holder.getEntityManager().getDelegate(), "SharedSessionContractImplementor",
+					"getPersistenceContext");
+			for (Map.Entry<?, ?> entity : (Map.Entry<?, ?>[]) call(context, "PersistenceContext",
+					"reentrantSafeEntityEntries")) {
+				if (!call(entity.getValue(), "EntityEntry", "getLockMode").toString().equals("WRITE")) {
 					return true;
 				}
 			}
 			return false;
 		}
-		catch (ReflectiveOperationException | IllegalStateException ex) {
+		catch (ReflectiveOperationException | IllegalArgumentException | IllegalStateException ex) {
 			// Another JPA provider, or a StatelessSession, which does not cache entities.
 			return false;
 		}
 	}
 
-	private static Object call(Object target, String name) throws ReflectiveOperationException {
-		Class<?> type = target.getClass();
-		return ClassUtils.getInterfaceMethodIfPossible(type.getMethod(name), type).invoke(target);
+	private static Object call(Object target, String spi, String name) throws ReflectiveOperationException {
+		Class<?> type = ClassUtils.forName("org.hibernate.engine.spi." + spi, target.getClass().getClassLoader());
+		return type.getMethod(name).invoke(target);
 	}
 
 }

@@ -14,7 +14,9 @@ import java.util.stream.Stream;
 import javax.sql.DataSource;
 
 import com.zaxxer.hikari.HikariConfigMXBean;
+import com.zaxxer.hikari.HikariCredentialsProvider;
 import com.zaxxer.hikari.HikariDataSource;
+import com.zaxxer.hikari.util.Credentials;
 import com.zaxxer.hikari.util.DriverDataSource;
 import com.zaxxer.hikari.util.PropertyElf;
 import com.zaxxer.hikari.util.UtilityElf;
@@ -134,20 +136,22 @@ public final class UnpooledDataSource extends DelegatingDataSource implements Re
 
 	/** Reads the settings for each connection, because the password may be rotated. */
 	@Override
+	@SuppressWarnings("NullAway") // The adapter treats null as not set.
 	public Connection getConnection() throws SQLException {
 		BeanWrapper settings = settings(obtainTargetDataSource());
 		// The credentials provider was added in HikariCP 7.
-		Object credentials = find(settings, "credentialsProvider.credentials", "credentials");
-		BeanWrapper user = (credentials != null) ? PropertyAccessorFactory.forBeanPropertyAccess(credentials)
-				: settings;
-		Object username = find(user, "username", "user");
+		Object credentials = (find(settings, "credentialsProvider") instanceof HikariCredentialsProvider provider)
+				? provider.getCredentials() : find(settings, "credentials");
+		Object username = (credentials instanceof Credentials user) ? user.getUsername()
+				: find(settings, "username", "user");
+		Object password = (credentials instanceof Credentials user) ? user.getPassword()
+				: find(settings, TOMCAT_PASSWORD, "password");
 		UserCredentialsDataSourceAdapter source = new UserCredentialsDataSourceAdapter();
 		source.setTargetDataSource(unpooled(settings));
-		BeanWrapper target = PropertyAccessorFactory.forBeanPropertyAccess(source);
-		target.setPropertyValue("username", username);
-		target.setPropertyValue("password", find(user, TOMCAT_PASSWORD, "password"));
-		target.setPropertyValue("catalog", find(settings, "catalog", "defaultCatalog"));
-		target.setPropertyValue("schema", find(settings, "schema", "defaultSchema"));
+		source.setUsername(Objects.toString(username, null));
+		source.setPassword(Objects.toString(password, null));
+		source.setCatalog(Objects.toString(find(settings, "catalog", "defaultCatalog"), null));
+		source.setSchema(Objects.toString(find(settings, "schema", "defaultSchema"), null));
 		try {
 			Connection connection = source.getConnection();
 			runInitSql(connection, find(settings, "connectionInitSql", "connectionInitSqls", "initSQL"));

@@ -1,0 +1,25 @@
+package io.dlock.autoconfigure;
+
+import java.util.stream.Stream;
+
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.aot.hint.RuntimeHints;
+import org.springframework.aot.hint.RuntimeHintsRegistrar;
+import org.springframework.aot.hint.TypeReference;
+
+/** Registers the optional classes that the auto-configuration detects at runtime. */
+class DlockRuntimeHints implements RuntimeHintsRegistrar {
+
+	@Override
+	public void registerHints(RuntimeHints hints, @Nullable ClassLoader classLoader) {
+		Stream
+			.of("io.lettuce.core.MaintNotificationsConfig", "jdk.net.ExtendedSocketOptions", "org.hibernate.Session",
+					"org.redisson.api.RedissonClient", "org.springframework.jdbc.core.JdbcTemplate",
+					"org.springframework.data.redis.repository.support.RedisRepositoryFactory",
+					"org.springframework.orm.jpa.EntityManagerHolder",
+					"org.springframework.web.context.request.RequestContextHolder")
+			.forEach((name) -> hints.reflection().registerType(TypeReference.of(name)));
+	}
+
+}

@@ -1,0 +1,29 @@
+package io.dlock.internal.transaction;
+
+import java.util.stream.Stream;
+
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.aot.hint.MemberCategory;
+import org.springframework.aot.hint.RuntimeHints;
+import org.springframework.aot.hint.RuntimeHintsRegistrar;
+import org.springframework.aot.hint.TypeReference;
+
+/** Registers the schema scripts, and the optional classes that this module uses. */
+class TransactionRuntimeHints implements RuntimeHintsRegistrar {
+
+	@Override
+	public void registerHints(RuntimeHints hints, @Nullable ClassLoader classLoader) {
+		hints.resources().registerPattern("io/dlock/jdbc/*.sql");
+		Stream
+			.of("com.zaxxer.hikari.HikariDataSource", "jakarta.persistence.EntityManager",
+					"org.springframework.orm.jpa.JpaTransactionManager")
+			.forEach((name) -> hints.reflection().registerType(TypeReference.of(name)));
+		Stream
+			.of("org.hibernate.engine.spi.SharedSessionContractImplementor",
+					"org.hibernate.engine.spi.PersistenceContext", "org.hibernate.engine.spi.EntityEntry")
+			.forEach((name) -> hints.reflection()
+				.registerType(TypeReference.of(name), MemberCategory.INVOKE_PUBLIC_METHODS));
+	}
+
+}
