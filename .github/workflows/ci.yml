@@ -59,3 +59,32 @@ jobs:
         run: .ci/run "$STAGE"
         env:
           STAGE: ${{ matrix.stage }}
+
+  native-image:
+    name: native image (${{ matrix.store }})
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        store: [redis, jdbc]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: graalvm/setup-graalvm@v1
+        with:
+          distribution: graalvm
+          java-version: 25
+          cache: maven
+      - name: Install servers
+        run: sudo .ci/install
+      - name: Build and test the image
+        run: >-
+          ./mvnw -B -ntp verify -Pnative,image -pl verification/native-tests -am -Dsmoke.store="$STORE"
+          -Dtest=NativeSmokeTests -Dsurefire.failIfNoSpecifiedTests=false
+        env:
+          STORE: ${{ matrix.store }}
+      - name: Print the output of the instances
+        if: failure()
+        run: cat verification/native-tests/target/surefire-reports/*-output.txt
