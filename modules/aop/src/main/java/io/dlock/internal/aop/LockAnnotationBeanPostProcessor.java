@@ -142,8 +142,10 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 		}
 		for (Method method : permitMethods) {
 			LockedMethodValidator.validateInterceptable(WithPermit.class, method, targetClass, proxy);
-			if (this.lockSource.findAttribute(beanName, bean, method) != null) {
-				LockedMethodValidator.validateLockWithPermit(method, targetClass);
+			LockAttribute lock = this.lockSource.findAttribute(beanName, bean, method);
+			if (lock != null) {
+				LockedMethodValidator.validateLockWithPermit(method, targetClass,
+						this.lockSource.parserOf(lock.method()).annotationType());
 			}
 		}
 		return proxy;

@@ -94,14 +94,15 @@ public final class LockedMethodValidator {
 	 * Rejects an asynchronous method that has both a lock and a permit. A stopped permit
 	 * fails its result early, which the lock would mistake for the end of the work.
 	 */
-	static void validateLockWithPermit(Method method, Class<?> beanClass) {
+	static void validateLockWithPermit(Method method, Class<?> beanClass, Class<? extends Annotation> lockType) {
 		boolean reactive = ReactiveMethods.isReactive(method);
 		Class<?> type = ResolvableType.forMethodReturnType(method, beanClass).toClass();
 		if (reactive || CompletionStage.class.isAssignableFrom(type)) {
 			String example = reactive ? "ReactiveLocks.withPermit(semaphore, timeout, work)"
 					: "var lease = CurrentLock.lease(); supplyAsync(() -> lease.call(() -> semaphore.call(work)), executor)";
 			throw new InvalidLockAnnotationException(WithPermit.class, method,
-					"An asynchronous method cannot combine it with @WithLock or @SingletonJob. Remove @WithPermit,"
+					"An asynchronous method cannot combine it with @" + lockType.getSimpleName()
+							+ ". Remove @WithPermit,"
 							+ " and take a permit of LockRegistry.obtainSemaphore inside the work: " + example);
 		}
 	}
