@@ -61,7 +61,7 @@ public final class AdmissionInterceptor implements LockInterceptor {
 
 	/** Returns what a call has to acquire. */
 	public AdmissionRequest createRequest(AdmissionAttribute attribute, MethodInvocation invocation) {
-		return attribute.createRequest(this.registry.get(), invocation.getArguments());
+		return attribute.requestFactory().create(this.registry.get(), invocation.getArguments());
 	}
 
 	/**

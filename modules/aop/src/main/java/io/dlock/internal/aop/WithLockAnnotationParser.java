@@ -1,18 +1,22 @@
 package io.dlock.internal.aop;
 
 import java.lang.reflect.Method;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
 
+import io.dlock.LockOptions;
 import io.dlock.annotation.WithLock;
+import io.dlock.internal.aop.AdmissionAttribute.RequestFactory;
+import io.dlock.internal.core.LockRequest;
 
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.util.Assert;
 
 /**
- * Turns a {@link WithLock} annotation into a {@link WithLockAttribute}.
+ * Turns a {@link WithLock} annotation into an {@link AdmissionAttribute}.
  */
 final class WithLockAnnotationParser implements LockAnnotationParser {
 
@@ -38,9 +42,18 @@ final class WithLockAnnotationParser implements LockAnnotationParser {
 		boolean untilCommit = annotation.untilCommit() && AttributeResolver.joinsCallerTransaction(method, bean);
 		Assert.state(!annotation.shared() || annotation.key().length > 0, "shared requires a key, because no writer"
 				+ " uses the default key of this method. Set the key that the writers lock");
-		return new WithLockAttribute(method, bean.localId(method), keys, annotation.shared(),
-				resolver.parseWaitTimeout(annotation.waitTimeout()),
-				resolver.parseLockOptions(annotation.maxHold(), untilCommit));
+		Duration timeout = resolver.parseWaitTimeout(annotation.waitTimeout());
+		LockOptions options = resolver.parseLockOptions(annotation.maxHold(), untilCommit);
+		boolean shared = annotation.shared();
+		RequestFactory factory = (registry,
+				arguments) -> new LockRequest(keys.stream()
+					.map((key) -> key.evaluate(arguments))
+					.distinct()
+					.sorted() // Prevents deadlocks.
+					.map((key) -> shared ? registry.obtainReadWriteLock(key, options).readLock()
+							: registry.obtain(key, options))
+					.toList(), timeout);
+		return new AdmissionAttribute(WithLock.class, method, bean.localId(method), "dlock.locked.call", factory);
 	}
 
 	@Override

@@ -1,15 +1,18 @@
 package io.dlock.internal.aop;
 
 import java.lang.reflect.Method;
+import java.time.Duration;
 import java.util.Objects;
 
+import io.dlock.LockOptions;
 import io.dlock.annotation.WithPermit;
+import io.dlock.internal.aop.AdmissionAttribute.RequestFactory;
 
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.util.Assert;
 
 /**
- * Turns a {@link WithPermit} annotation into a {@link WithPermitAttribute}.
+ * Turns a {@link WithPermit} annotation into an {@link AdmissionAttribute}.
  */
 final class WithPermitAnnotationParser implements LockAnnotationParser {
 
@@ -29,10 +32,15 @@ final class WithPermitAnnotationParser implements LockAnnotationParser {
 			template = resolver.defaultId(method, bean) + ":permits";
 			resolver.warnIfApplicationNameIsMissing(template);
 		}
-		return new WithPermitAttribute(method, bean.localId(method),
-				resolver.parseKey(WithPermit.class, template, method), parsePermits(annotation.permits(), resolver),
-				resolver.parseWaitTimeout(annotation.waitTimeout()),
-				resolver.parseLockOptions(annotation.maxHold(), false));
+		String name = bean.localId(method);
+		KeyTemplate key = resolver.parseKey(WithPermit.class, template, method);
+		int permits = parsePermits(annotation.permits(), resolver);
+		Duration timeout = resolver.parseWaitTimeout(annotation.waitTimeout());
+		LockOptions options = resolver.parseLockOptions(annotation.maxHold(), false);
+		RequestFactory factory = (registry, arguments) -> registry
+			.obtainSemaphore(key.evaluate(arguments), permits, options, name)
+			.request(timeout);
+		return new AdmissionAttribute(WithPermit.class, method, name, "dlock.permit.call", factory);
 	}
 
 	private static int parsePermits(String declared, AttributeResolver resolver) {

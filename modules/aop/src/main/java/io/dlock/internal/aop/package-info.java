@@ -9,8 +9,7 @@
  * bean that has annotated methods. {@link io.dlock.internal.aop.LockAttributeSource}
  * resolves each annotation to a {@link io.dlock.internal.aop.LockAttribute}, and the
  * validators reject methods that their lock could not protect. To add an attribute to
- * {@code @WithLock}, read it in {@link io.dlock.internal.aop.WithLockAnnotationParser}
- * and keep it in {@link io.dlock.internal.aop.WithLockAttribute}.
+ * {@code @WithLock}, read it in {@link io.dlock.internal.aop.WithLockAnnotationParser}.
  * <p>
  * To follow a call, read in this order:
  * <ol>
