@@ -47,9 +47,6 @@ final class GracefulShutdown {
 
 	private boolean interrupted;
 
-	/** A snapshot, because waiters are checked while their state machine is locked. */
-	private volatile List<HeldLease> holders = List.of();
-
 	/**
 	 * Starts the grace period.
 	 * @param gracePeriod how long work may take before it loses its leases
@@ -73,7 +70,7 @@ final class GracefulShutdown {
 	 */
 	void finishWork() {
 		awaitHolders();
-		stopHolders(leasesInUse());
+		stopHolders(leasesInUse().toList());
 		this.locks.rejectWaiters((waiter) -> false);
 		await(this.events::isIdle);
 		this.locks.limitWaits(Math.max(this.gracePeriod.toNanos(), this.timeout.toNanos()));
@@ -89,7 +86,7 @@ final class GracefulShutdown {
 		awaitHolders();
 		this.locks.close();
 		stopHolders(this.locks.leases());
-		await(this.releases::isIdle);
+		await(() -> this.locks.leases().stream().noneMatch(HeldLease::isReleaseExpected) && this.releases.isIdle());
 		awaitJobOutcomes();
 		if (this.releases.hasPendingLeases()) {
 			logger.warn("{} did not confirm the release of all locks. They will expire after their TTL",
@@ -123,25 +120,23 @@ final class GracefulShutdown {
 	}
 
 	/**
-	 * Returns the leases under which other threads may be working, except leaderships.
+	 * Returns the leases under which other threads may be working, except leaderships. A
+	 * permit can occur twice.
 	 */
-	private List<HeldLease> leasesInUse() {
+	private Stream<HeldLease> leasesInUse() {
 		return Stream.concat(this.locks.leases().stream(), this.locks.permits().leases().stream())
-			.distinct()
 			.filter((lease) -> lease.definition().kind() != LockKind.LEADERSHIP && !this.locks.isStartupLease(lease))
-			.filter((lease) -> lease.isUsedOutside(this.shutdownThreadId))
-			.toList();
+			.filter((lease) -> lease.isUsedOutside(this.shutdownThreadId));
 	}
 
 	private void awaitHolders() {
-		this.holders = leasesInUse();
-		this.locks.rejectWaiters((waiter) -> !waiter.isNestedIn(this.holders));
-		if (!isWorkFinished() && !this.gracePeriod.isZero()) {
+		this.locks.rejectWaiters((waiter) -> !waiter.isNestedIn(leasesInUse()));
+		List<String> holders = leasesInUse().distinct()
+			.map((lease) -> "'%s' (%s)".formatted(lease.key(), lease.acquiredBy()))
+			.toList();
+		if (!holders.isEmpty() && !this.gracePeriod.isZero()) {
 			logger.info("Graceful shutdown is waiting up to {} s for these locks to be released: {}",
-					this.gracePeriod.toSeconds(),
-					this.holders.stream()
-						.map((lease) -> "'%s' (%s)".formatted(lease.key(), lease.acquiredBy()))
-						.toList());
+					this.gracePeriod.toSeconds(), holders);
 		}
 		awaitWorkDuringGracePeriod();
 		this.locks.cancelWaiters((waiter) -> true);
@@ -161,10 +156,8 @@ final class GracefulShutdown {
 		await(this::isWorkFinished);
 	}
 
-	/** Refreshes the holders, and returns whether there are none. */
 	private boolean isWorkFinished() {
-		this.holders = leasesInUse();
-		return this.holders.isEmpty();
+		return leasesInUse().findAny().isEmpty();
 	}
 
 	private void await(BooleanSupplier condition) {

@@ -398,6 +398,11 @@ final class HeldLease implements TransactionalLease {
 		}
 	}
 
+	/** Returns whether another thread is about to release this lease during a stop. */
+	boolean isReleaseExpected() {
+		return !this.leaked && (!hasOpenHandle() || this.definition.kind() == LockKind.LEADERSHIP);
+	}
+
 	// Called by the state machine during a transition
 
 	void attachReleaseMetadata(Metadata metadata) {

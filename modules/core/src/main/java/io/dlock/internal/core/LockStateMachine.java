@@ -102,7 +102,7 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 	 * The current lease. An {@linkplain #invalidate invalidated} or revoked lease stays
 	 * here until its holder releases it or its grant expires.
 	 */
-	private @Nullable HeldLease lease;
+	private volatile @Nullable HeldLease lease;
 
 	private volatile @Nullable Long respondedAt;
 
@@ -783,8 +783,9 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 		}
 	}
 
+	/** Takes no lock, because a shutdown calls it during transitions of other keys. */
 	@Nullable HeldLease currentLease() {
-		return this.guard.withLock(() -> this.lease);
+		return this.lease;
 	}
 
 	List<Waiter> waiters() {

@@ -9,6 +9,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 import io.dlock.FailureReason;
 import io.dlock.LockException;
@@ -142,8 +143,8 @@ final class Waiter {
 	}
 
 	/** Returns whether the caller runs in a locked call or uses one of the leases. */
-	boolean isNestedIn(List<HeldLease> leases) {
-		return this.createdInCall || leases.stream().anyMatch((lease) -> lease.isUsedBy(this.threadId));
+	boolean isNestedIn(Stream<HeldLease> leases) {
+		return this.createdInCall || leases.anyMatch((lease) -> lease.isUsedBy(this.threadId));
 	}
 
 	// Called by the queue during a transition

@@ -8,6 +8,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
@@ -17,6 +19,8 @@ import io.dlock.Leadership;
 import io.dlock.Lease;
 import io.dlock.LeaseGroup;
 import io.dlock.LockHolder;
+import io.dlock.LockKind;
+import io.dlock.LockOptions;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.LockedCallable;
 import io.dlock.event.LockEvent;
@@ -255,6 +259,49 @@ class RegistrySessionTests {
 		locks.stop(Duration.ZERO, Duration.ZERO);
 		completions.execute(completed::incrementAndGet);
 		await().untilAtomic(completed, equalTo(2));
+	}
+
+	@Test
+	void leaseAcquiredAfterShutdownBeganMakesItsThreadAHolder() throws Exception {
+		DefaultLockRegistry locks = new DefaultLockRegistry(new InMemoryLockStore(System::nanoTime),
+				RegistryFixture.SETTINGS, List.of(), ManualTimer::new, SameThreadExecutor::new);
+		locks.start();
+		ExecutorService holder = Executors.newSingleThreadExecutor();
+		Lease first = holder.submit(() -> locks.obtain("a").acquire()).get();
+		Runnable handOverHand = () -> {
+			try (Lease second = locks.obtain("b").tryAcquire().orElseThrow()) {
+				CompletableFuture<Void> unused = first.releaseAsync();
+				locks.obtain("c").tryAcquire().orElseThrow().close();
+			}
+		};
+		// Keeps the shutdown's thread at the point where it rejects this waiter.
+		CompletableFuture<Void> work = locks.obtain("a")
+			.acquireAsync()
+			.handle((lease, rejection) -> CompletableFuture.runAsync(handOverHand, holder).join());
+		locks.stop(Duration.ofHours(1), Duration.ofHours(1));
+		holder.shutdown();
+		assertThat(work).isCompleted();
+	}
+
+	@ParameterizedTest
+	@EnumSource(names = { "LOCK", "LEADERSHIP" })
+	void stopWaitsForReleaseThatAnotherThreadIsAboutToSend(LockKind kind) throws InterruptedException {
+		RegistryFixture fixture = new RegistryFixture();
+		CompletableFuture<Lease> acquired = fixture.registry
+			.obtain("a", kind, LockOptions.defaults(), Duration.ZERO, null)
+			.acquireAsync();
+		fixture.nextAcquire().granted(100);
+		HeldLease lease = ((LeaseHandle) acquired.join()).lease();
+		if (kind == LockKind.LOCK) { // The first half of close().
+			lease.onLost((reason) -> lease.unregister(lease.initialRegistration()));
+		}
+		Thread stopping = new Thread(() -> fixture.registry.stop(Duration.ZERO, Duration.ofHours(1)));
+		stopping.start();
+		await().until(() -> stopping.getState() == Thread.State.TIMED_WAITING || !stopping.isAlive());
+		assertThat(fixture.store.listener()).as("the store is not stopped").isNotNull();
+		fixture.release(acquired);
+		fixture.store.await(StubLockStore.Release.class).confirmed();
+		stopping.join();
 	}
 
 	private static void advanceUntilDone(ManualTimer time, CompletableFuture<?> result) {
