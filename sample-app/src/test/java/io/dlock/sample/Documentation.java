@@ -38,7 +38,8 @@ final class Documentation {
 	static List<Path> pages() {
 		try (Stream<Path> docs = Files.walk(ROOT.resolve("docs"))) {
 			Stream<Path> others = Stream
-				.of("README.md", "CONTRIBUTING.md", "verification/benchmarks/README.md", "verification/model/README.md")
+				.of("README.md", "CONTRIBUTING.md", "verification/benchmarks/README.md", "verification/model/README.md",
+						"verification/races/README.md")
 				.map(ROOT::resolve);
 			return Stream.concat(others, docs.sorted()).filter((page) -> page.toString().endsWith(".md")).toList();
 		}

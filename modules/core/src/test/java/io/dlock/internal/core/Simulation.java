@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  * Simulates two instances that compete for one key, with their store, network and clock.
  * Events occur in random order, and everything that the application observes is recorded.
  * <p>
- * Transitions of a {@link LockStateMachine} are atomic, so random orders of steps cover
- * what concurrent threads could cause.
+ * Every step runs to completion on one thread, so the simulation cannot find races
+ * between threads. The scenarios in {@code verification/races} search for those.
  */
 final class Simulation {
 

@@ -1,0 +1,15 @@
+#!/usr/bin/env bash
+# Searches the engine for races. See README.md.
+#
+#   check.sh [schedules per scenario] [class or class#method]
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+source .ci/jdk
+
+RACES_JDK=$(find_jdk25)
+[[ -n $RACES_JDK ]] || { echo "Fray requires JDK 25. Install it and set JAVA_HOME_25 to its directory" >&2 && exit 1; }
+
+# Without JDK25_HOME, Fray downloads a JDK. The scripts in that directory delegate to the installed one.
+export RACES_JDK JDK25_HOME=$PWD/verification/races/jdk
+exec ./mvnw test -Praces -pl verification/races -am -Dschedules="${1:-300}" -Dtest="${2:-*Races}" \
+    -Dsurefire.failIfNoSpecifiedTests=false
