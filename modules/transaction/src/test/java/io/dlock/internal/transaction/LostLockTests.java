@@ -80,7 +80,7 @@ class LostLockTests {
 	void groupThatLosesLockWhileWaitingFailsBeforeItsWork() {
 		Lease last = this.locks.obtain("z").acquireAsync().join();
 		CompletableFuture<Void> loss = CompletableFuture.runAsync(() -> {
-			await().until(() -> this.locks.holder("work").isPresent());
+			await().until(() -> this.locks.describe(10).awaited().stream().anyMatch((lock) -> lock.key().equals("z")));
 			this.testLocks.expire("work");
 			last.close();
 		});
