@@ -71,6 +71,10 @@ final class ActiveLocks implements LockStateMachine.Owner {
 		return new Waiter(definition, timeoutNanos, this.timer, this.events, this.outageTracker, this.threadLeases);
 	}
 
+	Waiter enqueue(LeaseDefinition definition, long timeoutNanos) {
+		return enqueue(createWaiter(definition, timeoutNanos));
+	}
+
 	/** Adds a waiter to its queue or state machine, and returns the waiter. */
 	Waiter enqueue(Waiter waiter) {
 		if (waiter.definition().isShared() && !rejects(waiter)) {

@@ -8,6 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
@@ -20,8 +21,10 @@ import org.jspecify.annotations.Nullable;
  * The default {@link DistributedLock}. It is stateless: every method first tries to
  * reacquire the lock through {@link ThreadLeases}, and otherwise enqueues a
  * {@link Waiter}. The methods differ only in how they wait and in who owns the lease.
+ *
+ * @param session supplies the locks of the registry's current session
  */
-record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue, ThreadLeases threadLeases,
+record DefaultDistributedLock(LeaseDefinition definition, Supplier<ActiveLocks> session, ThreadLeases threadLeases,
 		Duration waitTimeout) implements DistributedLock {
 
 	@Override
@@ -33,7 +36,7 @@ record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue, Thr
 
 	@Override
 	public void lock() {
-		holdUntilUnlock(acquireUninterruptibly(Waiter.NO_TIMEOUT));
+		holdUntilUnlock(acquireUnchecked(Waiter.NO_TIMEOUT, false));
 	}
 
 	@Override
@@ -43,7 +46,7 @@ record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue, Thr
 
 	@Override
 	public boolean tryLock() {
-		return holdUntilUnlock(acquireUninterruptibly(0));
+		return holdUntilUnlock(acquireUnchecked(0, false));
 	}
 
 	@Override
@@ -88,7 +91,8 @@ record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue, Thr
 	@Override
 	public <T, E extends Exception> T call(Duration wait, LockedCallable<T, E> work) throws E {
 		Objects.requireNonNull(work, "work");
-		try (Lease lease = acquireForCallback(Waiter.toNanos(wait))) {
+		long timeoutNanos = Waiter.toNanos(wait);
+		try (Lease lease = acquireUnchecked(timeoutNanos, timeoutNanos > 0)) {
 			if (lease == null) {
 				throw DefaultLeaseGroup.timeoutException(this, wait);
 			}
@@ -99,22 +103,13 @@ record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue, Thr
 	@Override
 	public <T, E extends Exception> Optional<T> tryCall(Duration wait, LockedCallable<T, E> work) throws E {
 		Objects.requireNonNull(work, "work");
-		try (Lease lease = acquireForCallback(Waiter.toNanos(wait))) {
+		long timeoutNanos = Waiter.toNanos(wait);
+		try (Lease lease = acquireUnchecked(timeoutNanos, timeoutNanos > 0)) {
 			if (lease == null) {
 				return Optional.empty();
 			}
 			return Optional.of(Objects.requireNonNull(lease.call(work), () -> "The callback of tryCall ran under lock '"
 					+ key() + "' but returned null. Use tryRun, or call with a timeout"));
-		}
-	}
-
-	private @Nullable Lease acquireForCallback(long timeoutNanos) {
-		try {
-			return acquire(timeoutNanos, timeoutNanos > 0);
-		}
-		catch (InterruptedException ex) {
-			Thread.currentThread().interrupt();
-			throw new LockInterruptedException("Interrupted while waiting for lock '" + key() + "'");
 		}
 	}
 
@@ -127,7 +122,7 @@ record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue, Thr
 
 	@Override
 	public Optional<Lease> tryAcquire() {
-		return Optional.ofNullable(acquireUninterruptibly(0));
+		return Optional.ofNullable(acquireUnchecked(0, false));
 	}
 
 	@Override
@@ -159,7 +154,7 @@ record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue, Thr
 	// Shared by all acquisition methods
 
 	private @Nullable HeldLease awaitLease(long timeoutNanos, boolean interruptible) throws InterruptedException {
-		HeldLease lease = this.queue.enqueue(this.definition, timeoutNanos).await(interruptible);
+		HeldLease lease = this.session.get().enqueue(this.definition, timeoutNanos).await(interruptible);
 		if (lease == null && timeoutNanos == Waiter.NO_TIMEOUT) {
 			// Untimed callers ignore the result and would run without the lock.
 			throw new IllegalStateException("An untimed wait for lock '" + key() + "' ended without a lease");
@@ -169,8 +164,8 @@ record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue, Thr
 
 	/** Returns a handle that the caller must close, or {@code null} after a timeout. */
 	private @Nullable LeaseHandle acquire(long timeoutNanos, boolean interruptible) throws InterruptedException {
-		if (interruptible) {
-			throwIfInterrupted();
+		if (interruptible && Thread.interrupted()) {
+			throw new InterruptedException();
 		}
 		LeaseHandle reacquired = tryReacquire();
 		if (reacquired != null) {
@@ -180,12 +175,13 @@ record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue, Thr
 		return (lease != null) ? adopt(lease) : null;
 	}
 
-	private @Nullable LeaseHandle acquireUninterruptibly(long timeoutNanos) {
+	private @Nullable LeaseHandle acquireUnchecked(long timeoutNanos, boolean interruptible) {
 		try {
-			return acquire(timeoutNanos, false);
+			return acquire(timeoutNanos, interruptible);
 		}
-		catch (InterruptedException impossible) {
-			throw new IllegalStateException(impossible);
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+			throw new LockInterruptedException("Interrupted while waiting for lock '" + key() + "'");
 		}
 	}
 
@@ -196,7 +192,8 @@ record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue, Thr
 				reacquired.ownedByAnyThread();
 				return CompletableFuture.completedFuture(mapper.apply(reacquired));
 			}
-			return this.queue.enqueue(this.definition, timeoutNanos)
+			return this.session.get()
+				.enqueue(this.definition, timeoutNanos)
 				.awaitAsync((lease) -> mapper.apply((lease != null) ? new LeaseHandle(lease) : null));
 		}
 		catch (LockException ex) {
@@ -221,12 +218,6 @@ record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue, Thr
 		}
 	}
 
-	private static void throwIfInterrupted() throws InterruptedException {
-		if (Thread.interrupted()) {
-			throw new InterruptedException();
-		}
-	}
-
 	/** Ignores the options that affect neither mutual exclusion nor reentrancy. */
 	@Override
 	public boolean equals(@Nullable Object other) {
@@ -243,14 +234,6 @@ record DefaultDistributedLock(LeaseDefinition definition, WaiterQueue queue, Thr
 	public String toString() {
 		String mode = this.definition.isShared() ? " (" + this.definition.describeMode() + ")" : "";
 		return "DistributedLock '" + key() + "'" + mode;
-	}
-
-	/** Enqueues waiters in the registry's current session. */
-	@FunctionalInterface
-	interface WaiterQueue {
-
-		Waiter enqueue(LeaseDefinition definition, long timeoutNanos);
-
 	}
 
 }

@@ -325,7 +325,7 @@ public class DefaultLockRegistry implements InternalRegistry {
 	@Override
 	public DistributedLock obtain(String key, LockKind kind, LockOptions options, Duration minHold,
 			@Nullable Metadata metadata) {
-		return new DefaultDistributedLock(define(key, kind, options, minHold, metadata), this::enqueue,
+		return new DefaultDistributedLock(define(key, kind, options, minHold, metadata), () -> session(key).locks(),
 				this.threadLeases, this.settings.waitTimeout());
 	}
 
@@ -489,11 +489,6 @@ public class DefaultLockRegistry implements InternalRegistry {
 			throw Waiter.closedException(key);
 		}
 		return current;
-	}
-
-	private Waiter enqueue(LeaseDefinition definition, long timeoutNanos) {
-		ActiveLocks locks = session(definition.key()).locks();
-		return locks.enqueue(locks.createWaiter(definition, timeoutNanos));
 	}
 
 	private <T> CompletableFuture<T> send(String key, Function<LockStore, CompletionStage<T>> command) {

@@ -126,7 +126,7 @@ public final class DefaultSemaphore implements DistributedSemaphore {
 		}
 		assertNotLocked(this.threadLeases.findHeld(key()));
 		ActiveLocks locks = this.session.get();
-		HeldLease lease = locks.enqueue(locks.createWaiter(this.definition, timeoutNanos)).await(interruptible);
+		HeldLease lease = locks.enqueue(this.definition, timeoutNanos).await(interruptible);
 		if (lease == null) {
 			return null;
 		}
@@ -139,7 +139,7 @@ public final class DefaultSemaphore implements DistributedSemaphore {
 		try {
 			assertNotLocked(this.threadLeases.findHeld(key()));
 			ActiveLocks locks = this.session.get();
-			return locks.enqueue(locks.createWaiter(this.definition, timeoutNanos))
+			return locks.enqueue(this.definition, timeoutNanos)
 				.awaitAsync(
 						(lease) -> mapper.apply((lease != null) ? locks.permits().open(new LeaseHandle(lease)) : null));
 		}
