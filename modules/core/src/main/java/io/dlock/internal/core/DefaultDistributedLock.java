@@ -94,7 +94,7 @@ record DefaultDistributedLock(LeaseDefinition definition, Supplier<ActiveLocks> 
 		long timeoutNanos = Waiter.toNanos(wait);
 		try (Lease lease = acquireUnchecked(timeoutNanos, timeoutNanos > 0)) {
 			if (lease == null) {
-				throw DefaultLeaseGroup.timeoutException(this, wait);
+				throw LockRequest.timeoutException(this, wait);
 			}
 			return lease.call(work);
 		}

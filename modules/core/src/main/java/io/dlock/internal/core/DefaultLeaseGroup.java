@@ -1,19 +1,13 @@
 package io.dlock.internal.core;
 
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collection;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-import io.dlock.DistributedLock;
 import io.dlock.Lease;
 import io.dlock.LeaseGroup;
 import io.dlock.LockException;
-import io.dlock.LockTimeoutException;
 import io.dlock.LockedCallable;
 import io.dlock.LossReason;
 import org.jspecify.annotations.Nullable;
@@ -30,51 +24,6 @@ public record DefaultLeaseGroup(List<Lease> leases) implements LeaseGroup, Admis
 
 	public DefaultLeaseGroup {
 		leases = List.copyOf(leases);
-	}
-
-	/**
-	 * Acquires all given locks, or none of them. Every caller acquires them in key order,
-	 * which prevents deadlocks between groups.
-	 * @param locks the locks, in any order and possibly with duplicates
-	 * @param timeout the maximum total time to wait
-	 * @return the leases, all of which were valid at the same time
-	 * @throws LockTimeoutException if the timeout elapsed
-	 */
-	static DefaultLeaseGroup acquire(Collection<? extends DistributedLock> locks, Duration timeout)
-			throws InterruptedException {
-		var sorted = locks.stream().distinct().sorted(Comparator.comparing(DistributedLock::key)).toList();
-		long startNanos = System.nanoTime();
-		while (true) {
-			List<Lease> leases = new ArrayList<>();
-			try {
-				for (DistributedLock lock : sorted) {
-					Duration remaining = timeout.minusNanos(System.nanoTime() - startNanos);
-					leases.add(lock.tryAcquire(remaining).orElseThrow(() -> timeoutException(lock, timeout)));
-				}
-				if (leases.stream().allMatch(Lease::isValid)) {
-					return new DefaultLeaseGroup(leases);
-				}
-			}
-			catch (InterruptedException | RuntimeException | Error ex) {
-				new DefaultLeaseGroup(leases).close();
-				throw ex;
-			}
-			// A lease was lost while waiting for a later lock, so start again. That fails
-			// if a transaction holds the lost lease.
-			new DefaultLeaseGroup(leases).close();
-		}
-	}
-
-	static LockTimeoutException timeoutException(DistributedLock lock, Duration timeout) {
-		String message = "Lock '%s' was still held after the wait timeout of %s".formatted(lock.key(), timeout);
-		if (lock instanceof DefaultDistributedLock defaultLock) {
-			List<String> heldKeys = defaultLock.threadLeases().deadlockCandidates();
-			if (!heldKeys.isEmpty()) {
-				message += ". This may be a deadlock, because this thread holds %s. Acquire locks in a consistent order"
-					.formatted(heldKeys);
-			}
-		}
-		return new LockTimeoutException(lock.key(), message);
 	}
 
 	@Override

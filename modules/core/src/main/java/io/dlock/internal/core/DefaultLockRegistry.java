@@ -332,7 +332,7 @@ public class DefaultLockRegistry implements InternalRegistry {
 	@Override
 	public LeaseGroup acquireAll(Duration timeout, String... keys) throws InterruptedException {
 		Objects.requireNonNull(timeout, "timeout");
-		return DefaultLeaseGroup.acquire(Stream.of(keys).map(this::obtain).toList(), timeout);
+		return new LockRequest(Stream.of(keys).map(this::obtain).toList(), timeout).acquire();
 	}
 
 	@Override
