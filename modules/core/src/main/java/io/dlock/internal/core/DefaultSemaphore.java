@@ -86,10 +86,7 @@ public final class DefaultSemaphore implements DistributedSemaphore {
 	@Override
 	public <T, E extends Exception> T call(Duration timeout, LockedCallable<T, E> work) throws E {
 		Objects.requireNonNull(work, "work");
-		DefaultPermit permit = awaitPermitUnchecked(Waiter.toNanos(timeout));
-		if (permit == null) {
-			throw timeoutException(timeout, isHeldByCurrentThread());
-		}
+		DefaultPermit permit = requirePermit(awaitPermitUnchecked(Waiter.toNanos(timeout)), timeout);
 		return InterruptibleCall.runAndClose(permit, work);
 	}
 
@@ -155,13 +152,17 @@ public final class DefaultSemaphore implements DistributedSemaphore {
 		}
 	}
 
-	private boolean isHeldByCurrentThread() {
+	private DefaultPermit requirePermit(@Nullable DefaultPermit permit, Duration timeout) {
+		if (permit != null) {
+			return permit;
+		}
 		long threadId = Thread.currentThread().getId();
-		return this.session.get()
+		boolean heldByCaller = this.session.get()
 			.permits()
 			.leases()
 			.stream()
 			.anyMatch((lease) -> lease.key().equals(key()) && lease.isValid() && !lease.isUsedOutside(threadId));
+		throw timeoutException(timeout, heldByCaller);
 	}
 
 	private LockTimeoutException timeoutException(Duration timeout, boolean heldByCaller) {
@@ -197,11 +198,7 @@ public final class DefaultSemaphore implements DistributedSemaphore {
 
 		@Override
 		public Admission acquire() throws InterruptedException {
-			DefaultPermit permit = awaitPermit(Waiter.toNanos(this.timeout), true);
-			if (permit == null) {
-				throw timeoutException(this.timeout, isHeldByCurrentThread());
-			}
-			return permit;
+			return requirePermit(awaitPermit(Waiter.toNanos(this.timeout), true), this.timeout);
 		}
 
 		@Override

@@ -68,13 +68,13 @@ final class LeaseHandle implements Lease, LeaseControl {
 
 	/** Records the current thread as the user of this handle, and returns the handle. */
 	LeaseHandle ownedByCurrentThread() {
-		this.registration.assignToCurrentThread();
+		this.registration.assignTo(Thread.currentThread().getId());
 		return this;
 	}
 
 	/** Records that any thread may use this handle. */
 	void ownedByAnyThread() {
-		this.registration.detachFromThread();
+		this.registration.assignTo(Registration.ANY_THREAD);
 	}
 
 	HeldLease lease() {
@@ -231,12 +231,8 @@ final class LeaseHandle implements Lease, LeaseControl {
 			this.lease = lease;
 		}
 
-		private void assignToCurrentThread() {
-			this.threadId = Thread.currentThread().getId();
-		}
-
-		private void detachFromThread() {
-			this.threadId = ANY_THREAD;
+		private void assignTo(long threadId) {
+			this.threadId = threadId;
 		}
 
 		boolean isOwnedBy(long threadId) {

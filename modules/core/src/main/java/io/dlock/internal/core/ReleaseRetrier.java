@@ -54,13 +54,7 @@ final class ReleaseRetrier {
 	 */
 	Runnable prepareRelease(ReleaseRequest request, Duration ttl, boolean endsLease,
 			CompletableFuture<Void> attempted) {
-		this.pendingReleases.incrementAndGet();
-		if (endsLease) {
-			this.pendingLeases.incrementAndGet();
-		}
-		if (request.metadata() != null) {
-			this.pendingOutcomes.incrementAndGet();
-		}
+		adjustPending(request, endsLease, 1);
 		long startedAt = this.timer.nanoTime();
 		return () -> attempt(request, startedAt, ttl, endsLease, attempted);
 	}
@@ -88,16 +82,20 @@ final class ReleaseRetrier {
 							() -> attempt(request, startedAt, ttl, endsLease, attempted));
 				}
 				else {
-					if (request.metadata() != null) {
-						this.pendingOutcomes.decrementAndGet();
-					}
-					if (endsLease) {
-						this.pendingLeases.decrementAndGet();
-					}
-					this.pendingReleases.decrementAndGet();
+					adjustPending(request, endsLease, -1);
 				}
 				attempted.complete(null);
 			});
+	}
+
+	private void adjustPending(ReleaseRequest request, boolean endsLease, int delta) {
+		if (request.metadata() != null) {
+			this.pendingOutcomes.addAndGet(delta);
+		}
+		if (endsLease) {
+			this.pendingLeases.addAndGet(delta);
+		}
+		this.pendingReleases.addAndGet(delta);
 	}
 
 	private static boolean shouldRetry(ReleaseRequest request, Throwable cause, long elapsedNanos, Duration ttl) {
