@@ -173,11 +173,6 @@ public interface LockStore {
 	 */
 	record RenewRequest(GrantId id, long token, Duration ttl, int limit) {
 
-		/** Creates the request for an exclusive grant. */
-		public RenewRequest(GrantId id, long token, Duration ttl) {
-			this(id, token, ttl, EXCLUSIVE);
-		}
-
 		public boolean isShared() {
 			return this.limit != EXCLUSIVE;
 		}

@@ -173,7 +173,7 @@ public final class StoredLock {
 		}
 		enqueue(request, now);
 		int position = this.queue.stream().map(QueueEntry::id).toList().indexOf(id) + 1;
-		Instant nextExpiry = this.members.firstExpiry().map(StoredLock::parse).orElse(this.expiresAt);
+		Instant nextExpiry = this.members.firstExpiry().map(Instant::parse).orElse(this.expiresAt);
 		return new AcquireResult.Queued(current.instanceId(), Duration.between(now, nextExpiry), position, true);
 	}
 
@@ -247,14 +247,14 @@ public final class StoredLock {
 		}
 		else {
 			this.revoked = true;
-			this.notifications.addAll(id.isGroup() ? this.members.aliveAt(format(now)) : List.of(id));
+			this.notifications.addAll(id.isGroup() ? this.members.aliveAt(TIME_FORMAT.format(now)) : List.of(id));
 		}
 		return true;
 	}
 
 	/** Applies {@link LockStore#describe}. */
 	public LockStatus describe(Instant now) {
-		String formattedNow = format(now);
+		String formattedNow = TIME_FORMAT.format(now);
 		LockHolder current = isHeld(now) ? requireHolder().holder(this.token, Duration.between(now, this.expiresAt))
 				: null;
 		List<String> waiters = this.queue.stream()
@@ -340,14 +340,14 @@ public final class StoredLock {
 
 	private void join(GrantId id, Instant expiresAt, boolean claimed, Instant now) {
 		dequeue(id);
-		this.members.put(id, format(expiresAt), claimed);
+		this.members.put(id, TIME_FORMAT.format(expiresAt), claimed);
 		expireWithLastMember(now);
 	}
 
 	/** Members have no meaning without their group, which an administrator can end. */
 	private void dropExpiredMembers(Instant now) {
 		if (isHeldByGroup(now)) {
-			this.members.removeExpired(format(now));
+			this.members.removeExpired(TIME_FORMAT.format(now));
 		}
 		else {
 			this.members.clear();
@@ -356,7 +356,7 @@ public final class StoredLock {
 
 	private void expireWithLastMember(Instant now) {
 		this.members.lastExpiry()
-			.ifPresentOrElse((last) -> holdFor(Duration.between(now, parse(last)), now), this::free);
+			.ifPresentOrElse((last) -> holdFor(Duration.between(now, Instant.parse(last)), now), this::free);
 	}
 
 	// The queue
@@ -370,14 +370,14 @@ public final class StoredLock {
 		if (waited == null) {
 			return;
 		}
-		String freshUntil = format(now.plus(request.ttl().dividedBy(4).multipliedBy(3)));
+		String freshUntil = TIME_FORMAT.format(now.plus(request.ttl().dividedBy(4).multipliedBy(3)));
 		if (this.queue.stream().anyMatch((entry) -> entry.id.equals(request.id()) && entry.isAliveAt(freshUntil))) {
 			return;
 		}
 		Instant entryExpiresAt = now.plus(request.ttl());
 		dequeue(request.id());
-		this.queue
-			.add(new QueueEntry(request.id(), format(now.minus(waited)), format(entryExpiresAt), request.limit()));
+		this.queue.add(new QueueEntry(request.id(), TIME_FORMAT.format(now.minus(waited)),
+				TIME_FORMAT.format(entryExpiresAt), request.limit()));
 		this.queue.sort(Comparator.comparing(QueueEntry::waitingSince));
 		keepAtLeastUntil(entryExpiresAt);
 	}
@@ -395,16 +395,16 @@ public final class StoredLock {
 		if (!isHeld(now)) {
 			free();
 		}
-		String formattedNow = format(now);
+		String formattedNow = TIME_FORMAT.format(now);
 		this.queue.removeIf((entry) -> !entry.isAliveAt(formattedNow));
 		while (!this.queue.isEmpty() && hasRoom(this.queue.get(0).limit, now)) {
 			QueueEntry first = this.queue.get(0);
 			if (first.isShared()) {
-				grantShared(first.id, parse(first.expiresAt), false, maxSeenToken, now);
+				grantShared(first.id, Instant.parse(first.expiresAt), false, maxSeenToken, now);
 			}
 			else {
 				grant(first.id, maxSeenToken, now);
-				holdFor(Duration.between(now, parse(first.expiresAt)), now);
+				holdFor(Duration.between(now, Instant.parse(first.expiresAt)), now);
 			}
 			if (!first.id.equals(requester)) {
 				this.notifications.add(first.id);
@@ -427,16 +427,7 @@ public final class StoredLock {
 		}
 	}
 
-	// Time conversion, in which the epoch means "not set"
-
-	private static Instant parse(String time) {
-		return time.isEmpty() ? Instant.EPOCH : Instant.parse(time);
-	}
-
-	private static String format(Instant time) {
-		return time.equals(Instant.EPOCH) ? "" : TIME_FORMAT.format(time);
-	}
-
+	/** Converts a time in which the epoch means "not set". */
 	private static @Nullable Instant toTimestamp(Instant time) {
 		return time.equals(Instant.EPOCH) ? null : time.truncatedTo(ChronoUnit.MICROS);
 	}

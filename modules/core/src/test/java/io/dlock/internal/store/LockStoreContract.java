@@ -338,7 +338,8 @@ public abstract class LockStoreContract {
 	@Test
 	void renewWithOlderTokenReturnsLost() {
 		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG_TTL);
-		RenewRequest older = new RenewRequest(this.one.grant(KEY, 1), granted.token() - 1, LONG_TTL);
+		RenewRequest older = new RenewRequest(this.one.grant(KEY, 1), granted.token() - 1, LONG_TTL,
+				LockStore.EXCLUSIVE);
 		assertThat(this.one.renew(older)).isInstanceOfSatisfying(RenewResult.Lost.class, (lost) -> {
 			assertThat(lost.reason()).isEqualTo(LossReason.TAKEN_OVER);
 			assertThat(lost.detail()).contains("app:one");

@@ -159,7 +159,7 @@ public final class StoreClient implements AutoCloseable {
 	}
 
 	public RenewRequest renewal(String key, long counter, AcquireResult.Granted granted, Duration ttl) {
-		return new RenewRequest(grant(key, counter), granted.token(), ttl);
+		return new RenewRequest(grant(key, counter), granted.token(), ttl, LockStore.EXCLUSIVE);
 	}
 
 	public Optional<LockHolder> holder(String key) {

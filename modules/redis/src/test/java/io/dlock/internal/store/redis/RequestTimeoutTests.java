@@ -66,7 +66,7 @@ class RequestTimeoutTests extends RedisTestSupport {
 		LockStore store = one.store();
 		GrantId grant = one.grant(KEY, 1);
 		return Stream.of(store.acquire(new AcquireRequest(grant, LONG_TTL, 0, Duration.ZERO, null)),
-				store.renew(new RenewRequest(grant, 1, LONG_TTL)),
+				store.renew(new RenewRequest(grant, 1, LONG_TTL, LockStore.EXCLUSIVE)),
 				store.release(new ReleaseRequest(grant, Duration.ZERO, null)), store.revoke(grant, null),
 				store.describe(KEY), store.listLocks(1), store.diagnose());
 	}
