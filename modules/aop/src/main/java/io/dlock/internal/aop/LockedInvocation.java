@@ -68,11 +68,10 @@ public class LockedInvocation {
 	 */
 	public LockedInvocation(LockAttribute attribute, Admission admission, CallContext context, String observationName,
 			Supplier<ObservationRegistry> observationRegistry) {
-		InterruptibleCall call = new InterruptibleCall(attribute.toString(), context);
 		this.attribute = attribute;
 		this.admission = admission;
 		this.context = context;
-		this.call = call;
+		this.call = new InterruptibleCall(attribute.toString(), context);
 		this.observationFactory = () -> Observation.createNotStarted(observationName, observationRegistry.get())
 			.contextualName(attribute.name())
 			.lowCardinalityKeyValue("name", attribute.name())
@@ -80,7 +79,7 @@ public class LockedInvocation {
 		for (Lease lease : this.admission.leases()) {
 			LeaseControl.of(lease).displayOwnerAs(attribute.toString());
 		}
-		admission.onStop((lease) -> call.stop());
+		admission.onStop((lease) -> this.call.stop());
 	}
 
 	/** Returns the context that the method sees. */

@@ -27,7 +27,7 @@ public final class TransactionDetector {
 	}
 
 	public static boolean isTransactional(Method method, Class<?> beanClass) {
-		return SPRING_TX_PRESENT && Delegate.isTransactional(method, beanClass);
+		return SPRING_TX_PRESENT && Delegate.attributeSource.hasTransactionAttribute(method, beanClass);
 	}
 
 	/** Whether the method's propagation keeps it out of its caller's transaction. */
@@ -40,10 +40,6 @@ public final class TransactionDetector {
 
 		private static final TransactionAttributeSource attributeSource = new AnnotationTransactionAttributeSource(
 				false);
-
-		static boolean isTransactional(Method method, Class<?> beanClass) {
-			return attributeSource.hasTransactionAttribute(method, beanClass);
-		}
 
 		static boolean runsOutsideCallerTransaction(Method method, Class<?> beanClass) {
 			TransactionAttribute attribute = attributeSource.getTransactionAttribute(method, beanClass);

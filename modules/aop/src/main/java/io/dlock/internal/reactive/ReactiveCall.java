@@ -44,7 +44,7 @@ public final class ReactiveCall {
 	}
 
 	/** Returns the adapter for the value that the advice of a method returns. */
-	public static ReactiveAdapter adapterFor(Method method) {
+	private static ReactiveAdapter adapterFor(Method method) {
 		Class<?> type = method.getReturnType();
 		if (KotlinDetector.isSuspendingFunction(method)) {
 			type = ReactiveMethods.isFlow(new MethodParameter(method, -1).getParameterType()) ? Flux.class : Mono.class;
@@ -73,7 +73,7 @@ public final class ReactiveCall {
 	private Publisher<Object> proceedFromLock(CallContext call) {
 		proceeding.set(this.invocation.getMethod());
 		try {
-			return proceedOnBehalfOf(call);
+			return SubscriberContext.runOnBehalfOf(call, this::proceed);
 		}
 		finally {
 			proceeding.remove();
@@ -97,12 +97,8 @@ public final class ReactiveCall {
 				return proceed(); // Other advice has subscribed with its own context.
 			}
 			SubscriberContext.joinOwnTransaction(context, call);
-			return proceedOnBehalfOf(call);
+			return SubscriberContext.runOnBehalfOf(call, this::proceed);
 		}));
-	}
-
-	private Publisher<Object> proceedOnBehalfOf(CallContext call) {
-		return SubscriberContext.runOnBehalfOf(call, this::proceed);
 	}
 
 	/** Invokes the remaining advice and the method. */
