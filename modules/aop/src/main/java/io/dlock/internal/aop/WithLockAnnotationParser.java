@@ -48,8 +48,6 @@ final class WithLockAnnotationParser implements LockAnnotationParser {
 		RequestFactory factory = (registry,
 				arguments) -> new LockRequest(keys.stream()
 					.map((key) -> key.evaluate(arguments))
-					.distinct()
-					.sorted() // Prevents deadlocks.
 					.map((key) -> shared ? registry.obtainReadWriteLock(key, options).readLock()
 							: registry.obtain(key, options))
 					.toList(), timeout);
