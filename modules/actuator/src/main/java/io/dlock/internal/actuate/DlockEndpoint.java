@@ -7,6 +7,7 @@ import java.util.function.Supplier;
 import io.dlock.LockException;
 import io.dlock.LockHolder;
 import io.dlock.internal.core.InternalRegistry;
+import io.dlock.internal.job.history.ExecutionRecord.State;
 import io.dlock.internal.job.history.JobCancellation;
 import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.internal.job.operations.JobReport;
@@ -175,8 +176,7 @@ public class DlockEndpoint {
 			// The store is unavailable, which the attempt to cancel will report.
 			return true;
 		}
-		boolean outcomePending = !executions.isEmpty()
-				&& executions.get(0).status() == ExecutionDescriptor.Status.UNKNOWN;
+		boolean outcomePending = !executions.isEmpty() && executions.get(0).status() == State.UNKNOWN;
 		return job.running() || job.retryPending() || outcomePending;
 	}
 

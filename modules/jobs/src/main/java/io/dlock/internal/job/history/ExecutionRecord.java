@@ -93,7 +93,10 @@ public record ExecutionRecord(Instant scheduledTime, Instant startedAt, @Nullabl
 				this.attempt, skipped, this.detail);
 	}
 
-	/** The state of an execution. */
+	/**
+	 * The state of an execution. The names are stored and are part of the endpoint's
+	 * contract, so they must not change.
+	 */
 	public enum State {
 
 		/** The execution has not ended. */
