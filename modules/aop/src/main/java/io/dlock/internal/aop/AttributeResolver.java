@@ -45,7 +45,7 @@ public final class AttributeResolver {
 
 	private final AtomicBoolean missingApplicationNameLogged = new AtomicBoolean();
 
-	AttributeResolver(ApplicationContext context) {
+	public AttributeResolver(ApplicationContext context) {
 		this.context = context;
 	}
 
@@ -133,7 +133,7 @@ public final class AttributeResolver {
 		return configured.isBound() ? configured.get() : RegistrySettings.DEFAULT_WAIT_TIMEOUT;
 	}
 
-	@Nullable Duration parseOptionalDuration(String attribute, String value) {
+	public @Nullable Duration parseOptionalDuration(String attribute, String value) {
 		return resolve(attribute, value).isBlank() ? null : parseDuration(attribute, value);
 	}
 

@@ -1,12 +1,10 @@
 package io.dlock.internal.job.definition;
 
 import java.time.Duration;
-import java.util.function.BinaryOperator;
 
 import io.dlock.annotation.SingletonJob;
-import org.jspecify.annotations.Nullable;
+import io.dlock.internal.aop.AttributeResolver;
 
-import org.springframework.format.datetime.standard.DurationFormatterUtils;
 import org.springframework.util.Assert;
 
 /**
@@ -16,11 +14,10 @@ final class JobPolicyParser {
 
 	private static final Duration MAX_RETRY_DELAY = Duration.ofDays(365);
 
-	/** Resolves the placeholders in an attribute, given its name and its value. */
-	private final BinaryOperator<String> placeholderResolver;
+	private final AttributeResolver resolver;
 
-	JobPolicyParser(BinaryOperator<String> placeholderResolver) {
-		this.placeholderResolver = placeholderResolver;
+	JobPolicyParser(AttributeResolver resolver) {
+		this.resolver = resolver;
 	}
 
 	/**
@@ -29,7 +26,9 @@ final class JobPolicyParser {
 	 */
 	JobPolicy parse(SingletonJob job) {
 		int maxRetries = parseMaxRetries(job);
-		Duration retryDelay = parseRetryDelay(job);
+		Duration retryDelay = this.resolver.parseOptionalDuration("retryDelay", job.retryDelay());
+		Assert.state(retryDelay == null || retryDelay.compareTo(MAX_RETRY_DELAY) <= 0,
+				() -> "retryDelay '%s' must not exceed %dd".formatted(job.retryDelay(), MAX_RETRY_DELAY.toDays()));
 		// A placeholder may disable retries in some environments and leave the delay set.
 		Assert.state(retryDelay == null || maxRetries > 0 || !job.maxRetriesString().isEmpty(),
 				"retryDelay has no effect without retries. Set maxRetries or remove retryDelay");
@@ -38,7 +37,7 @@ final class JobPolicyParser {
 
 	private int parseMaxRetries(SingletonJob job) {
 		Assert.state(job.maxRetries() >= 0, () -> "maxRetries must be 0 or more, but was " + job.maxRetries());
-		String value = this.placeholderResolver.apply("maxRetriesString", job.maxRetriesString()).strip();
+		String value = this.resolver.resolve("maxRetriesString", job.maxRetriesString()).strip();
 		if (value.isEmpty()) {
 			return job.maxRetries();
 		}
@@ -49,24 +48,6 @@ final class JobPolicyParser {
 			return maxRetries;
 		}
 		catch (NumberFormatException ex) {
-			throw new IllegalStateException(message, ex);
-		}
-	}
-
-	private @Nullable Duration parseRetryDelay(SingletonJob job) {
-		String value = this.placeholderResolver.apply("retryDelay", job.retryDelay()).strip();
-		if (value.isEmpty()) {
-			return null;
-		}
-		String message = "retryDelay must be a duration with a unit, from 0s to %dd, but was '%s'"
-			.formatted(MAX_RETRY_DELAY.toDays(), value);
-		Assert.state(value.chars().anyMatch(Character::isLetter), message);
-		try {
-			Duration delay = DurationFormatterUtils.detectAndParse(value);
-			Assert.state(!delay.isNegative() && delay.compareTo(MAX_RETRY_DELAY) <= 0, message);
-			return delay;
-		}
-		catch (IllegalArgumentException ex) {
 			throw new IllegalStateException(message, ex);
 		}
 	}

@@ -5,10 +5,12 @@ import java.util.Map;
 
 import io.dlock.annotation.MisfirePolicy;
 import io.dlock.annotation.SingletonJob;
+import io.dlock.internal.aop.AttributeResolver;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.mock.env.MockEnvironment;
 
@@ -69,8 +71,11 @@ class JobPolicyParserTests {
 
 	private JobPolicy parse(Map<String, ?> attributes) {
 		SingletonJob job = MergedAnnotation.of(SingletonJob.class, attributes).synthesize();
-		return new JobPolicyParser((attribute, value) -> this.environment.resolveRequiredPlaceholders(value))
-			.parse(job);
+		try (GenericApplicationContext context = new GenericApplicationContext()) {
+			context.setEnvironment(this.environment);
+			context.refresh();
+			return new JobPolicyParser(new AttributeResolver(context)).parse(job);
+		}
 	}
 
 }
