@@ -86,8 +86,8 @@ public record JobDescriptor(String name, @Nullable String key, Scheduling schedu
 	 */
 	public record PauseDescriptor(Instant since, String by) {
 
-		static @Nullable PauseDescriptor of(@Nullable JobPause pause) {
-			if (pause == null || !pause.active()) {
+		static @Nullable PauseDescriptor of(JobPause pause) {
+			if (!pause.active()) {
 				return null;
 			}
 			return new PauseDescriptor(pause.changedAt(), pause.changedBy());

@@ -26,24 +26,17 @@ import org.jspecify.annotations.Nullable;
  * @param nextFireTime when the next execution is due, or {@code null} if unknown
  * @param overdueSince when an execution that has not started was due, or {@code null}
  * @param since when the job was first scheduled, or {@code null} if unknown
- * @param pause the latest pause or resumption, or {@code null} if there has been none
+ * @param pause the latest pause or resumption, or {@link JobPause#NONE}
  * @param executions the recent executions on all instances, latest first, or {@code null}
  * if the store is unavailable
  * @param failure the error that prevents the job from running, or {@code null}
  */
 public record JobReport(String name, @Nullable String key, @Nullable String schedule, JobPolicy policy,
 		boolean retryPending, @Nullable Instant nextFireTime, @Nullable Instant overdueSince, @Nullable Instant since,
-		@Nullable JobPause pause, @Nullable List<ExecutionRecord> executions, @Nullable String failure) {
+		JobPause pause, @Nullable List<ExecutionRecord> executions, @Nullable String failure) {
 
 	/** The schedule of a job whose schedule is disabled on this instance. */
 	public static final String NOT_SCHEDULED = "-";
-
-	/** Creates a report. */
-	public JobReport {
-		if (JobPause.NONE.equals(pause)) {
-			pause = null;
-		}
-	}
 
 	/**
 	 * Describes why the job needs attention. A failure remains a problem until the next
@@ -52,7 +45,7 @@ public record JobReport(String name, @Nullable String key, @Nullable String sche
 	 * problem
 	 */
 	public @Nullable String getProblem() {
-		if (isPaused()) {
+		if (this.pause.active()) {
 			return null;
 		}
 		if (this.failure != null && this.schedule != null) {
@@ -97,7 +90,7 @@ public record JobReport(String name, @Nullable String key, @Nullable String sche
 	 * trigger an alert. Returns {@code null} if unknown or while the job is paused.
 	 */
 	@Nullable Instant lastSuccess() {
-		if (this.executions == null || isPaused()) {
+		if (this.executions == null || this.pause.active()) {
 			return null;
 		}
 		Instant lastSuccess = this.executions.stream()
@@ -105,14 +98,10 @@ public record JobReport(String name, @Nullable String key, @Nullable String sche
 			.findFirst()
 			.map(ExecutionRecord::endedAt)
 			.orElse(this.since);
-		if (lastSuccess != null && this.pause != null && this.pause.changedAt().isAfter(lastSuccess)) {
+		if (lastSuccess != null && this.pause.changedAt().isAfter(lastSuccess)) {
 			return this.pause.changedAt();
 		}
 		return lastSuccess;
-	}
-
-	private boolean isPaused() {
-		return this.pause != null && this.pause.active();
 	}
 
 }

@@ -33,7 +33,7 @@ class JobPollerTests {
 
 	private final JobOperations operations = mock(JobOperations.class);
 
-	private @Nullable JobPause pause;
+	private JobPause pause = JobPause.NONE;
 
 	private final JobPoller poller = new JobPoller(this.operations);
 
@@ -129,8 +129,8 @@ class JobPollerTests {
 	}
 
 	private void poll(int maxRetries, @Nullable Instant overdueSince, ExecutionRecord @Nullable ... executions) {
-		boolean retryPending = executions != null && TestHistories.nextAttempt(List.of(executions), maxRetries,
-				(this.pause != null) ? this.pause : JobPause.NONE) > 0;
+		boolean retryPending = executions != null
+				&& TestHistories.nextAttempt(List.of(executions), maxRetries, this.pause) > 0;
 		JobReport job = new JobReport("invoices", "invoices", "every PT24H",
 				new JobPolicy(maxRetries, null, MisfirePolicy.SKIP), retryPending, null, overdueSince, NIGHT,
 				this.pause, (executions != null) ? List.of(executions) : null, null);

@@ -7,6 +7,7 @@ import io.dlock.internal.job.definition.JobCatalog;
 import io.dlock.internal.job.definition.JobDefinition;
 import io.dlock.internal.job.definition.JobPolicy;
 import io.dlock.internal.job.execution.ExecutionClaimer;
+import io.dlock.internal.job.history.JobPause;
 
 import static org.mockito.BDDMockito.given;
 import static org.mockito.Mockito.mock;
@@ -22,8 +23,8 @@ public final class TestOperations {
 	public static boolean markOverdueLogged(ExecutionClaimer claimer, JobDefinition job, Instant since) {
 		JobCatalog jobs = mock();
 		given(jobs.all()).willReturn(List.of(job));
-		return new JobOperations(jobs, claimer, mock()).markOverdueLogged(
-				new JobReport(job.name(), job.key(), null, JobPolicy.NONE, false, null, since, null, null, null, null));
+		return new JobOperations(jobs, claimer, mock()).markOverdueLogged(new JobReport(job.name(), job.key(), null,
+				JobPolicy.NONE, false, null, since, null, JobPause.NONE, null, null));
 	}
 
 }
