@@ -9,6 +9,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 import io.dlock.Lease;
+import io.dlock.LockKind;
+import io.dlock.LockOptions;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.internal.aop.LockedInvocation;
@@ -145,7 +147,9 @@ final class Worker {
 	}
 
 	private Lease acquire() throws InterruptedException {
-		return this.definition.obtainLock(this.key, this.registry.get()).acquire();
+		return this.registry.get()
+			.obtain(this.key, LockKind.LEADERSHIP, LockOptions.defaults(), Duration.ZERO, null)
+			.acquire();
 	}
 
 	/**

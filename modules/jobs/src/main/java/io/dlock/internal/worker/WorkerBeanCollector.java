@@ -40,14 +40,9 @@ public final class WorkerBeanCollector implements BeanPostProcessor, Ordered {
 
 	@Override
 	public Object postProcessAfterInitialization(Object bean, String beanName) {
-		recordWorkerBean(bean, beanName);
-		return bean;
-	}
-
-	private void recordWorkerBean(Object bean, String beanName) {
 		Class<?> beanClass = ClassUtils.getUserClass(BeanIntrospector.targetClass(bean));
 		if (findWorkerMethods(beanClass).isEmpty()) {
-			return;
+			return bean;
 		}
 		String name = ScopedProxyUtils.isScopedTarget(beanName) ? ScopedProxyUtils.getOriginalBeanName(beanName)
 				: beanName;
@@ -57,6 +52,7 @@ public final class WorkerBeanCollector implements BeanPostProcessor, Ordered {
 							+ " singleton, and declare {} as the return type of its @Bean method",
 					name, beanClass.getName());
 		}
+		return bean;
 	}
 
 	static List<Method> findWorkerMethods(Class<?> beanClass) {

@@ -1,16 +1,11 @@
 package io.dlock.internal.worker;
 
 import java.lang.reflect.Method;
-import java.time.Duration;
 import java.util.function.Supplier;
 
-import io.dlock.DistributedLock;
-import io.dlock.LockKind;
-import io.dlock.LockOptions;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.internal.aop.KeyTemplate;
 import io.dlock.internal.aop.LockAttribute;
-import io.dlock.internal.core.InternalRegistry;
 
 import org.springframework.aop.support.AopUtils;
 import org.springframework.util.ReflectionUtils;
@@ -29,10 +24,6 @@ record WorkerDefinition(Supplier<Object> bean, Method method, Supplier<String> d
 	@Override
 	public String name() {
 		return this.displayName.get();
-	}
-
-	DistributedLock obtainLock(String key, InternalRegistry registry) {
-		return registry.obtain(key, LockKind.LEADERSHIP, LockOptions.defaults(), Duration.ZERO, null);
 	}
 
 	/** Invokes the method without arguments through the bean's proxy. */
