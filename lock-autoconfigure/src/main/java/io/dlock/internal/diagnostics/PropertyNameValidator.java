@@ -8,7 +8,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
@@ -73,14 +72,13 @@ public final class PropertyNameValidator implements BeanFactoryPostProcessor {
 					"Ahead-of-time processing enabled dlock when the application was built."
 							+ " Remove this property or rebuild the application.");
 		}
-		List<UnknownProperty> unknown = new ArrayList<>();
+		List<String> unknown = new ArrayList<>();
 		for (ConfigurationPropertySource source : ConfigurationPropertySources.get(this.environment)) {
 			if (source instanceof IterableConfigurationPropertySource names && !isSystemSource(source)) {
 				names.stream().filter(PREFIX::isAncestorOf).forEach((name) -> {
 					ConfigurationProperty property = source.getConfigurationProperty(name);
 					if (property != null && !isKnown(name, property.getValue())) {
-						unknown.add(new UnknownProperty(name.toString(),
-								Objects.toString(property.getOrigin(), "unknown"), suggestions(name)));
+						unknown.add(describe(name, property));
 					}
 				});
 			}
@@ -152,25 +150,19 @@ public final class PropertyNameValidator implements BeanFactoryPostProcessor {
 		return previous[second.length()];
 	}
 
-	/** An unknown property. It omits the value, which may be a password. */
-	record UnknownProperty(String name, String origin, List<String> suggestions) {
-
-		String describe() {
-			String description = "'%s' (origin: %s)".formatted(this.name, this.origin);
-			return this.suggestions.isEmpty() ? description
-					: "%s. Did you mean '%s'?".formatted(description, String.join("' or '", this.suggestions));
-		}
-
+	/** Omits the value, which may be a password. */
+	private String describe(ConfigurationPropertyName name, ConfigurationProperty property) {
+		String description = "'%s' (origin: %s)".formatted(name, Objects.toString(property.getOrigin(), "unknown"));
+		List<String> suggestions = suggestions(name);
+		return suggestions.isEmpty() ? description
+				: "%s. Did you mean '%s'?".formatted(description, String.join("' or '", suggestions));
 	}
 
 	@SuppressWarnings("serial")
 	static final class UnknownPropertiesException extends RuntimeException {
 
-		UnknownPropertiesException(List<UnknownProperty> properties) {
-			super(properties.stream()
-				.map(UnknownProperty::describe)
-				.collect(Collectors.joining("\n    ", "The configuration contains unknown dlock properties:\n\n    ",
-						"")));
+		UnknownPropertiesException(List<String> descriptions) {
+			super("The configuration contains unknown dlock properties:\n\n    " + String.join("\n    ", descriptions));
 		}
 
 	}
