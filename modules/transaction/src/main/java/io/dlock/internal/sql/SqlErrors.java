@@ -3,6 +3,7 @@ package io.dlock.internal.sql;
 import java.sql.SQLException;
 import java.sql.SQLTimeoutException;
 import java.util.Set;
+import java.util.stream.Stream;
 
 import org.jspecify.annotations.Nullable;
 
@@ -85,15 +86,7 @@ public final class SqlErrors {
 
 	private static boolean hasState(@Nullable Throwable failure, String... prefixes) {
 		String state = (failure instanceof SQLException ex) ? ex.getSQLState() : null;
-		if (state == null) {
-			return false;
-		}
-		for (String prefix : prefixes) {
-			if (state.startsWith(prefix)) {
-				return true;
-			}
-		}
-		return false;
+		return state != null && Stream.of(prefixes).anyMatch(state::startsWith);
 	}
 
 }

@@ -1,5 +1,8 @@
 package io.dlock.internal.job.execution;
 
+import java.util.Objects;
+import java.util.stream.Stream;
+
 import io.dlock.LossReason;
 import io.dlock.NoRetryException;
 import io.dlock.internal.job.history.ExecutionRecord.State;
@@ -54,14 +57,9 @@ record ExecutionOutcome(@Nullable Throwable failure, @Nullable LossReason lossRe
 	}
 
 	private boolean forbidsRetry() {
-		Throwable cause = this.failure;
-		for (int depth = 0; cause != null && depth < MAX_CAUSE_DEPTH; depth++) {
-			if (cause instanceof NoRetryException) {
-				return true;
-			}
-			cause = cause.getCause();
-		}
-		return false;
+		return Stream.iterate(this.failure, Objects::nonNull, Throwable::getCause)
+			.limit(MAX_CAUSE_DEPTH)
+			.anyMatch(NoRetryException.class::isInstance);
 	}
 
 }
