@@ -65,6 +65,10 @@ final class FenceTable {
 	}
 
 	/**
+	 * Returns whether PostgreSQL has aborted a transaction because a statement failed. It
+	 * then rejects every statement, and turns a commit into a rollback. Other databases
+	 * let the transaction continue.
+	 * <p>
 	 * Asks the driver instead of sending a statement, whose failure would make
 	 * {@code autosave=always} roll back to a savepoint and so revive the transaction.
 	 */

@@ -117,13 +117,13 @@ public final class JdbcFence {
 	 * @param lease the lease under which the transaction continues
 	 * @throws LockLostException if the lease is lost, or a later holder has committed
 	 * @throws SQLException if the table cannot be read, with the state
-	 * {@link #ABORTED_SQL_STATE} if the transaction {@linkplain #isAborted is aborted}
+	 * {@link #ABORTED_SQL_STATE} if the transaction is aborted
 	 */
 	public void readBaselineInTransaction(Connection connection, Lease lease) throws SQLException {
 		if (!needsBaseline(lease, state(lease, database(connection)))) {
 			return;
 		}
-		if (isAborted(connection)) {
+		if (FenceTable.isAborted(connection)) {
 			throw new SQLException("The transaction is aborted", ABORTED_SQL_STATE);
 		}
 		if (!connection.getAutoCommit() && FenceTable.isIdle(connection)) {
@@ -175,17 +175,6 @@ public final class JdbcFence {
 	 */
 	public boolean appliesTo(Connection connection) throws SQLException {
 		return this.store == null || this.store.address().equals(address(connection));
-	}
-
-	/**
-	 * Returns whether PostgreSQL has aborted a transaction because a statement failed. It
-	 * then rejects every statement, and turns a commit into a rollback.
-	 * @param connection the connection of a transaction
-	 * @return false for other databases, which let the transaction continue
-	 * @throws SQLException if the metadata of the connection cannot be read
-	 */
-	public static boolean isAborted(Connection connection) throws SQLException {
-		return FenceTable.isAborted(connection);
 	}
 
 	/** Returns the user and URL without parameters, since the store adds some. */

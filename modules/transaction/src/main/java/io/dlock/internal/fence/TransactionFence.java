@@ -217,7 +217,7 @@ public record TransactionFence(Supplier<? extends @Nullable JdbcFence> fenceSupp
 
 	private static boolean isAborted(Connection connection) {
 		try {
-			return JdbcFence.isAborted(connection);
+			return FenceTable.isAborted(connection);
 		}
 		catch (SQLException ex) {
 			return false; // The check reports the broken connection.
