@@ -133,9 +133,6 @@ abstract class ConnectionSet implements AutoCloseable {
 	 * otherwise run after the release, and hold the lock for a waiter that has left.
 	 */
 	final void cancelDelayedAcquisition(String grantId) {
-		if (this.delayedAcquisitions.isEmpty()) {
-			return;
-		}
 		CompletableFuture<Void> signal = this.delayedAcquisitions.remove(grantId);
 		if (signal != null) {
 			signal.completeExceptionally(new CommandNotSentException("the request was cancelled", null, false));

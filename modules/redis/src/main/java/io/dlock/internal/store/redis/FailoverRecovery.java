@@ -48,9 +48,6 @@ final class FailoverRecovery {
 	/** Locks beyond this limit are freed by their TTL. */
 	private static final int MAX_SCANNED_LOCKS = 10_000;
 
-	/** The counter in the grant id of a retained lock; see {@code release.lua}. */
-	private static final long RETAINED_COUNTER = 0;
-
 	private final RedisKeys keys;
 
 	private final String instanceId;
@@ -96,7 +93,7 @@ final class FailoverRecovery {
 	void recordRevocation(GrantId id) {
 		// All retained locks of an instance have the same id, so a replay could remove a
 		// later one.
-		if (id.counter() != RETAINED_COUNTER) {
+		if (!id.isRetained()) {
 			long now = System.nanoTime();
 			this.revocations.put(id, now);
 			pruneIfDue(now);
@@ -212,7 +209,7 @@ final class FailoverRecovery {
 			return;
 		}
 		GrantId id = GrantId.of(holder);
-		if (id.counter() != RETAINED_COUNTER) {
+		if (!id.isRetained()) {
 			listener.changed(id);
 		}
 	}
