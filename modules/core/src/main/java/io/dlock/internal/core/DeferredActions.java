@@ -55,7 +55,12 @@ final class DeferredActions {
 
 	/** Runs an action after any thread's current operation and all earlier actions. */
 	void defer(Runnable action) {
-		withLock(() -> this.staged.add(action));
+		if (this.stateLock.isHeldByCurrentThread()) {
+			this.staged.add(action);
+		}
+		else {
+			withLock(() -> this.staged.add(action));
+		}
 	}
 
 	/**

@@ -637,10 +637,10 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 
 	private void expireLeaseIfDue() {
 		HeldLease current = this.lease;
-		long now = this.timer.nanoTime();
-		if (current == null || !current.grant().hasExpired(now)) {
+		if (current == null || !current.grant().hasExpired(this.timer.nanoTime())) {
 			return;
 		}
+		long now = this.timer.nanoTime();
 		markLost(current, LossReason.EXPIRED, describeExpiry(current.grant(), now));
 		// The old grant keeps the lock for the rest of its TTL so that its work can stop,
 		// and the next waiter queues behind it. It is then released, because a renewal

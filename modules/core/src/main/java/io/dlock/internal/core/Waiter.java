@@ -47,8 +47,8 @@ final class Waiter {
 
 	private final long createdAt;
 
-	/** When this waiter was created, or the last response before it changed queues. */
-	private volatile long silentSince;
+	/** This waiter's age at the last response in its previous queue, if any. */
+	private volatile long inheritedAgeNanos;
 
 	private final String threadName = Thread.currentThread().getName();
 
@@ -110,7 +110,6 @@ final class Waiter {
 		this.outageTracker = outageTracker;
 		this.threadLeases = threadLeases;
 		this.createdAt = timer.nanoTime();
-		this.silentSince = this.createdAt;
 		boolean mayDeadlock = timeoutNanos == NO_TIMEOUT && !isLeadership();
 		this.implicitTimeout = mayDeadlock && threadLeases.isInTransaction();
 		this.timeoutNanos = this.implicitTimeout ? deadlockThresholdNanos() : timeoutNanos;
@@ -150,14 +149,16 @@ final class Waiter {
 	// Called by the queue during a transition
 
 	void onEnqueued(Queue queue) {
-		this.silentSince = silentSince();
+		if (this.queue != null) {
+			this.inheritedAgeNanos = ageAtLastResponse();
+		}
 		this.queue = queue;
 	}
 
 	/** Time behind other requests is not an outage while the store responds to them. */
-	private long silentSince() {
-		Long respondedAt = (this.queue != null) ? requireQueue().respondedAt() : null;
-		return (respondedAt != null && respondedAt - this.silentSince > 0) ? respondedAt : this.silentSince;
+	private long ageAtLastResponse() {
+		Long respondedAt = requireQueue().respondedAt();
+		return Math.max(this.inheritedAgeNanos, (respondedAt != null) ? respondedAt - this.createdAt : 0);
 	}
 
 	boolean isOlderThanCommandTimeout() {
@@ -335,7 +336,7 @@ final class Waiter {
 			return;
 		}
 		long untilOwnTimeout = this.createdAt + this.timeoutNanos - this.timer.nanoTime();
-		long untilCommandTimeout = this.outageTracker.untilCommandTimeoutNanos(silentSince());
+		long untilCommandTimeout = this.outageTracker.untilCommandTimeoutNanos(this.createdAt + ageAtLastResponse());
 		long remainingNanos = Math.max(untilOwnTimeout, untilCommandTimeout);
 		if (remainingNanos <= 0) {
 			withdraw(FailureReason.TIMED_OUT);
