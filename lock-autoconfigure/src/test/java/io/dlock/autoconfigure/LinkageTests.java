@@ -46,7 +46,8 @@ class LinkageTests {
 			}
 		}
 		// dlock checks that these are available before it uses them.
-		missing.removeIf((member) -> member.contains("/boot/health/") || member.contains("MaintNotificationsConfig"));
+		missing.removeIf(
+				(member) -> member.matches(".*(/boot/health/|MaintNotificationsConfig|HikariCredentialsProvider).*"));
 		assertThat(references).anyMatch((member) -> member.owner().startsWith("com/zaxxer/"));
 		assertThat(missing).isEmpty();
 	}
