@@ -128,7 +128,9 @@ public final class LockAttributeSource {
 			throw ex;
 		}
 		catch (RuntimeException ex) {
-			throw new InvalidLockAnnotationException(parser.annotationType(), method, ex.getMessage(), ex);
+			// A failed check is replaced, so that the root cause names the method.
+			Throwable cause = (ex instanceof IllegalStateException) ? ex.getCause() : ex;
+			throw new InvalidLockAnnotationException(parser.annotationType(), method, ex.getMessage(), cause);
 		}
 	}
 

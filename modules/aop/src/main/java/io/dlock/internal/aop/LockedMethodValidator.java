@@ -19,10 +19,11 @@ import org.springframework.aop.support.AopUtils;
 import org.springframework.core.KotlinDetector;
 import org.springframework.core.ReactiveAdapterRegistry;
 import org.springframework.core.ResolvableType;
+import org.springframework.util.Assert;
 
 /**
  * Rejects annotated methods whose return type or modifiers would leave their work
- * unprotected. Every check throws an {@link InvalidLockAnnotationException}.
+ * unprotected.
  */
 public final class LockedMethodValidator {
 
@@ -69,25 +70,18 @@ public final class LockedMethodValidator {
 	}
 
 	/** Rejects a method whose work would continue after the release of its lock. */
-	public static void validateReturnType(Class<? extends Annotation> annotationType, Method method,
-			Class<?> beanClass) {
+	public static void validateReturnType(Method method, Class<?> beanClass) {
 		boolean suspending = KotlinDetector.isSuspendingFunction(method);
 		boolean reactive = ReactiveMethods.isReactive(method);
-		if (suspending && !reactive) {
-			throw new InvalidLockAnnotationException(annotationType, method,
-					"A suspending function requires kotlinx-coroutines-reactor and kotlin-reflect. Add these dependencies");
-		}
+		Assert.state(reactive || !suspending,
+				"A suspending function requires kotlinx-coroutines-reactor and kotlin-reflect. Add these dependencies");
 		ResolvableType type = ResolvableType.forMethodReturnType(method, beanClass);
 		// The lock covers the method's own publisher, but not one that it emits.
 		boolean publisher = suspending ? ReactiveMethods.isFlow(type.toClass()) : reactive;
 		boolean supported = reactive ? !isDeferred(publisher ? type.getGeneric() : type) : isSupportedReturnType(type);
-		if (!supported) {
-			throw new InvalidLockAnnotationException(annotationType, method,
-					("Return type %s is lazy or asynchronous, so its work"
-							+ " would run after the release. Return a computed value, directly or in a"
-							+ " CompletableFuture, Mono or Flux, or use LockRegistry inside the deferred work")
-						.formatted(type));
-		}
+		Assert.state(supported, () -> "Return type " + type + " is lazy or asynchronous, so its work would run after"
+				+ " the release. Return a computed value, directly or in a CompletableFuture, Mono or Flux, or use"
+				+ " LockRegistry inside the deferred work");
 	}
 
 	/**

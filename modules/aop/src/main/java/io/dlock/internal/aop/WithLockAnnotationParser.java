@@ -29,7 +29,7 @@ final class WithLockAnnotationParser implements LockAnnotationParser {
 	public LockAttribute parse(Method method, TargetBean bean, AttributeResolver resolver) {
 		WithLock annotation = Objects
 			.requireNonNull(AnnotatedElementUtils.findMergedAnnotation(method, WithLock.class));
-		LockedMethodValidator.validateReturnType(WithLock.class, method, bean.type());
+		LockedMethodValidator.validateReturnType(method, bean.type());
 		String id = resolver.defaultId(method, bean);
 		String[] templates = annotation.key();
 		if (templates.length == 0) {

@@ -25,7 +25,7 @@ final class WithPermitAnnotationParser implements LockAnnotationParser {
 	public LockAttribute parse(Method method, TargetBean bean, AttributeResolver resolver) {
 		WithPermit annotation = Objects
 			.requireNonNull(AnnotatedElementUtils.findMergedAnnotation(method, WithPermit.class));
-		LockedMethodValidator.validateReturnType(WithPermit.class, method, bean.type());
+		LockedMethodValidator.validateReturnType(method, bean.type());
 		String template = annotation.key();
 		if (template.isEmpty()) {
 			// The suffix keeps the key apart from that of a lock on the same method.

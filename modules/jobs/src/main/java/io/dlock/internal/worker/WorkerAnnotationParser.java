@@ -20,6 +20,7 @@ import org.springframework.core.KotlinDetector;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.util.Assert;
 
 /**
  * Validates a {@link SingletonWorker} method and turns its annotation into a
@@ -56,26 +57,18 @@ public final class WorkerAnnotationParser implements LockAnnotationParser {
 	}
 
 	private static void validate(Method method, Class<?> beanClass) {
-		if (KotlinDetector.isSuspendingFunction(method)) {
-			throw invalid(method, "A worker has a dedicated thread and cannot suspend."
-					+ " Annotate a regular function that calls this one with runBlocking");
-		}
-		if (method.getParameterCount() > 0 || method.getReturnType() != void.class) {
-			throw invalid(method, "A worker must have no parameters and return void."
-					+ " To access its lease, call CurrentLock.lease()");
-		}
+		Assert.state(!KotlinDetector.isSuspendingFunction(method), "A worker has a dedicated thread and cannot suspend."
+				+ " Annotate a regular function that calls this one with runBlocking");
+		Assert.state(method.getParameterCount() == 0 && method.getReturnType() == void.class,
+				"A worker must have no parameters and return void. To access its lease, call CurrentLock.lease()");
 		for (Class<? extends Annotation> annotation : INCOMPATIBLE_ANNOTATIONS) {
 			boolean onMethod = AnnotatedElementUtils.hasAnnotation(method, annotation);
-			if (onMethod || AnnotatedElementUtils.hasAnnotation(beanClass, annotation)) {
-				throw invalid(method,
-						"A worker runs continuously on a dedicated thread under its own lock. Remove @%s from the %s"
-							.formatted(annotation.getSimpleName(), onMethod ? "method" : "class"));
-			}
+			Assert.state(!onMethod && !AnnotatedElementUtils.hasAnnotation(beanClass, annotation),
+					() -> "A worker runs continuously on a dedicated thread under its own lock. Remove @%s from the %s"
+						.formatted(annotation.getSimpleName(), onMethod ? "method" : "class"));
 		}
-		if (TransactionDetector.isTransactional(method, beanClass)) {
-			throw invalid(method, "A transactional worker would keep one transaction open"
-					+ " for as long as it runs. Move @Transactional to the methods that the worker calls");
-		}
+		Assert.state(!TransactionDetector.isTransactional(method, beanClass), "A transactional worker would keep one"
+				+ " transaction open for as long as it runs. Move @Transactional to the methods that the worker calls");
 	}
 
 	static InvalidLockAnnotationException invalid(Method method, String problem) {

@@ -18,6 +18,7 @@ import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.util.Assert;
 
 /**
  * Rejects {@link SingletonJob} methods that cannot work because of their signature or
@@ -38,7 +39,7 @@ final class JobMethodValidator {
 					"@WithLock cannot be combined with @SingletonJob. Keep"
 							+ " @WithLock to wait for the lock, or @SingletonJob to skip the call while the lock is held");
 		}
-		LockedMethodValidator.validateReturnType(SingletonJob.class, method, beanClass);
+		LockedMethodValidator.validateReturnType(method, beanClass);
 		validateSkippable(method, beanClass);
 		validateNoLeaseParameter(method);
 		validateNotRetryable(method, beanClass, policy);
@@ -46,18 +47,11 @@ final class JobMethodValidator {
 
 	private static void validateSkippable(Method method, Class<?> beanClass) {
 		Class<?> type = ResolvableType.forMethodReturnType(method, beanClass).toClass();
-		if (type.isPrimitive() && type != void.class) {
-			throw invalid(method,
-					("A skipped call returns null, so a job cannot return"
-							+ " the primitive type %s. Return void, a wrapper type or an Optional")
-						.formatted(type.getName()));
-		}
+		Assert.state(!type.isPrimitive() || type == void.class, () -> "A skipped call returns null, so a job cannot"
+				+ " return the primitive type " + type.getName() + ". Return void, a wrapper type or an Optional");
 		ReactiveAdapter adapter = ReactiveMethods.findAdapter(method);
-		if (adapter != null && !adapter.supportsEmpty()) {
-			throw invalid(method,
-					"A skipped call completes without a value, which %s does not allow. Return a type that can be empty"
-						.formatted(type.getName()));
-		}
+		Assert.state(adapter == null || adapter.supportsEmpty(), () -> "A skipped call completes without a value,"
+				+ " which " + type.getName() + " does not allow. Return a type that can be empty");
 	}
 
 	/**
@@ -66,18 +60,15 @@ final class JobMethodValidator {
 	 */
 	private static void validateNoLeaseParameter(Method method) {
 		for (Class<?> type : method.getParameterTypes()) {
-			if (type == Lease.class || type == LeaseGroup.class) {
-				throw invalid(method,
-						"A %s parameter is not injected. Remove the parameter and call CurrentLock.lease()"
-							.formatted(type.getSimpleName()));
-			}
+			Assert.state(type != Lease.class && type != LeaseGroup.class, () -> "A " + type.getSimpleName()
+					+ " parameter is not injected. Remove the parameter and call CurrentLock.lease()");
 		}
 	}
 
 	private static void validateNotRetryable(Method method, Class<?> beanClass, JobPolicy policy) {
 		boolean scheduled = !AnnotatedElementUtils.getMergedRepeatableAnnotations(method, Scheduled.class).isEmpty();
 		if ((scheduled || policy.hasRetries()) && (isRetryable(method) || isRetryable(beanClass))) {
-			throw invalid(method, "@Retryable would retry the job outside its schedule and"
+			throw new IllegalStateException("@Retryable would retry the job outside its schedule and"
 					+ " execution history. Use @SingletonJob(maxRetries = ...) instead, or move @Retryable to a method"
 					+ " that the job calls");
 		}
@@ -86,10 +77,6 @@ final class JobMethodValidator {
 	private static boolean isRetryable(AnnotatedElement element) {
 		MergedAnnotations annotations = MergedAnnotations.from(element, SearchStrategy.TYPE_HIERARCHY);
 		return RETRYABLE_ANNOTATIONS.stream().anyMatch(annotations::isPresent);
-	}
-
-	private static InvalidLockAnnotationException invalid(Method method, String problem) {
-		return new InvalidLockAnnotationException(SingletonJob.class, method, problem);
 	}
 
 }
