@@ -137,6 +137,15 @@ public final class AttributeResolver {
 		return resolve(attribute, value).isBlank() ? null : parseDuration(attribute, value);
 	}
 
+	/**
+	 * Parses a resolved value, and reports the problem if it is malformed or too small.
+	 */
+	public static int parseInteger(String value, int minimum, String problem) {
+		long number = value.matches("\\d{1,10}") ? Long.parseLong(value) : Long.MIN_VALUE;
+		Assert.state(number >= minimum && number <= Integer.MAX_VALUE, problem);
+		return (int) number;
+	}
+
 	/** Requires a unit, because "30" could mean either seconds or milliseconds. */
 	public Duration parseDuration(String attribute, String value) {
 		String resolved = resolve(attribute, value).strip();

@@ -9,7 +9,6 @@ import io.dlock.annotation.WithPermit;
 import io.dlock.internal.aop.AdmissionAttribute.RequestFactory;
 
 import org.springframework.core.annotation.AnnotatedElementUtils;
-import org.springframework.util.Assert;
 
 /**
  * Turns a {@link WithPermit} annotation into an {@link AdmissionAttribute}.
@@ -48,14 +47,7 @@ final class WithPermitAnnotationParser implements LockAnnotationParser {
 		String problem = ("permits must be an integer of at least 1, but was '%s'. For a limit that is only known at"
 				+ " runtime, use LockRegistry.obtainSemaphore")
 			.formatted(resolved);
-		try {
-			int permits = Integer.parseInt(resolved);
-			Assert.state(permits >= 1, problem);
-			return permits;
-		}
-		catch (NumberFormatException ex) {
-			throw new IllegalStateException(problem, ex);
-		}
+		return AttributeResolver.parseInteger(resolved, 1, problem);
 	}
 
 }

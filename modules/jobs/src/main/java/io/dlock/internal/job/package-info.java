@@ -44,7 +44,6 @@
  * <li>Read it in {@link io.dlock.internal.job.definition.JobAnnotationParser}, and keep
  * it in {@link io.dlock.internal.job.definition.JobDefinition}, which every step above
  * receives. An attribute that affects <em>when</em> the job runs belongs in
- * {@link io.dlock.internal.job.definition.JobPolicyParser} and
  * {@link io.dlock.internal.job.definition.JobPolicy} instead, because the planner sees
  * only the policy.
  * <li>Apply it in the step that it affects. To show it to operators, add it to

@@ -18,9 +18,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 /**
- * Tests for {@link JobPolicyParser}.
+ * Tests for {@link JobAnnotationParser#parsePolicy}.
  */
-class JobPolicyParserTests {
+class JobPolicyTests {
 
 	private final MockEnvironment environment = new MockEnvironment().withProperty("retries", "5")
 		.withProperty("delay", "2m");
@@ -74,7 +74,7 @@ class JobPolicyParserTests {
 		try (GenericApplicationContext context = new GenericApplicationContext()) {
 			context.setEnvironment(this.environment);
 			context.refresh();
-			return new JobPolicyParser(new AttributeResolver(context)).parse(job);
+			return JobAnnotationParser.parsePolicy(job, new AttributeResolver(context));
 		}
 	}
 
