@@ -207,6 +207,18 @@ class ArchitectureTests {
 			.check(this.classes);
 	}
 
+	/** The exception cannot be loaded without spring-tx, which is optional. */
+	@Test
+	void onlyTransactionalClassesDependOnStaleLockException() {
+		ArchRuleDefinition.noClasses()
+			.that()
+			.haveNameNotMatching("(?i).*(transaction|fence).*")
+			.should()
+			.dependOnClassesThat()
+			.haveSimpleName("StaleLockException")
+			.check(this.classes);
+	}
+
 	/** Lettuce, which always brings Reactor, requires it of a credentials provider. */
 	@Test
 	void onlyReactiveClassesDependOnReactor() {

@@ -11,7 +11,6 @@ import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.LockedCallable;
 import io.dlock.LossReason;
-import io.dlock.StaleLockException;
 import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.InterruptibleCall;
@@ -181,7 +180,7 @@ public class LockedInvocation {
 	/** Cancelled work can fail with any exception, which must not hide the loss. */
 	private static Throwable preferLoss(Throwable failure, @Nullable RuntimeException stopReason) {
 		Throwable cause = (failure instanceof CompletionException) ? failure.getCause() : failure;
-		boolean reportsLoss = cause instanceof LockLostException || cause instanceof StaleLockException;
+		boolean reportsLoss = cause instanceof LockLostException || TransactionDetector.isStaleLock(cause);
 		if (stopReason instanceof LockLostException && !reportsLoss) {
 			stopReason.addSuppressed(failure);
 			return stopReason;

@@ -2,7 +2,9 @@ package io.dlock.internal.aop;
 
 import java.lang.reflect.Method;
 
+import io.dlock.StaleLockException;
 import org.aopalliance.aop.Advice;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.AnnotationTransactionAttributeSource;
@@ -24,6 +26,10 @@ public final class TransactionDetector {
 
 	static boolean isTransactionAdvice(Advice advice) {
 		return SPRING_TX_PRESENT && advice instanceof TransactionInterceptor;
+	}
+
+	static boolean isStaleLock(@Nullable Throwable failure) {
+		return SPRING_TX_PRESENT && failure instanceof StaleLockException;
 	}
 
 	public static boolean isTransactional(Method method, Class<?> beanClass) {
