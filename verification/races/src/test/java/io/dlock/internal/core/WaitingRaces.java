@@ -21,7 +21,7 @@ class WaitingRaces {
 
 	@Test
 	void leaseAcquiredDuringReleaseIsTrackedForRenewal() {
-		explore((cluster) -> {
+		explore(List.of(Kind.LOCK), (cluster) -> {
 			cluster.concurrently(cluster.hold()::close);
 			try (AutoCloseable held = cluster.hold()) {
 				cluster.settle();
