@@ -12,6 +12,7 @@ import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfigurationPackages;
 import org.springframework.context.annotation.ClassPathScanningCandidateComponentProvider;
+import org.springframework.context.annotation.Conditional;
 import org.springframework.stereotype.Component;
 import org.springframework.util.ClassUtils;
 
@@ -30,12 +31,14 @@ class UndeclaredBeanClassAotProcessor implements BeanFactoryInitializationAotPro
 		scanner.addIncludeFilter((reader, factory) -> Stream
 			.of("WithLock", "WithPermit", "SingletonJob", "SingletonWorker")
 			.anyMatch((name) -> reader.getAnnotationMetadata().hasAnnotatedMethods("io.dlock.annotation." + name)));
-		scanner.addExcludeFilter(
-				(reader, factory) -> reader.getAnnotationMetadata().isAnnotated(Component.class.getName()));
+		// Such classes declare themselves, and this scanner cannot evaluate conditions.
+		scanner.addExcludeFilter((reader, factory) -> Stream.of(Component.class.getName(), Conditional.class.getName())
+			.anyMatch(reader.getAnnotationMetadata()::isAnnotated));
 		List<String> packages = AutoConfigurationPackages.has(beans) ? AutoConfigurationPackages.get(beans) : List.of();
 		return (generation, code) -> packages.stream()
 			.flatMap((name) -> scanner.findCandidateComponents(name).stream())
 			.map(BeanDefinition::getBeanClassName)
+			.filter((name) -> ClassUtils.isPresent(name, beans.getBeanClassLoader()))
 			.map((name) -> ClassUtils.resolveClassName(name, beans.getBeanClassLoader()))
 			.filter((type) -> beans.getBeanNamesForType(type, true, false).length == 0)
 			.forEach((type) -> {

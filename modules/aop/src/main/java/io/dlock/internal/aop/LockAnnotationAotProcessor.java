@@ -67,23 +67,29 @@ class LockAnnotationAotProcessor implements BeanRegistrationAotProcessor {
 		}
 	}
 
-	private record MemberRegistrar(ReflectionHints hints, List<String> names, Set<String> visited) {
+	private record MemberRegistrar(ReflectionHints hints, List<String> names, Set<Object> visited) {
 
 		void visit(ResolvableType type) {
-			Class<?> owner = type.resolve();
-			if (owner == null || !this.visited.add(owner + " as " + type)) {
-				return;
+			try {
+				Class<?> owner = type.resolve();
+				// ResolvableType's own toString() never returns for a recursive bound.
+				if (owner != null
+						&& this.visited.add(List.of(owner, type.getType(), Arrays.asList(type.resolveGenerics())))) {
+					visit(type.getComponentType());
+					Stream.of(type.getGenerics()).forEach(this::visit);
+					Stream.of(owner.getMethods()).filter((method) -> isRead(method.getName())).forEach((method) -> {
+						register(method, owner);
+						visit(ResolvableType.forMethodReturnType(method, owner));
+					});
+					Stream.of(owner.getFields()).filter((field) -> isRead(field.getName())).forEach((field) -> {
+						this.hints.registerType(owner).registerField(field);
+						visit(ResolvableType.forField(field, owner));
+					});
+				}
 			}
-			visit(type.getComponentType());
-			Stream.of(type.getGenerics()).forEach(this::visit);
-			Stream.of(owner.getMethods()).filter((method) -> isRead(method.getName())).forEach((method) -> {
-				register(method, owner);
-				visit(ResolvableType.forMethodReturnType(method, owner));
-			});
-			Stream.of(owner.getFields()).filter((field) -> isRead(field.getName())).forEach((field) -> {
-				this.hints.registerType(owner).registerField(field);
-				visit(ResolvableType.forField(field, owner));
-			});
+			catch (NoClassDefFoundError | TypeNotPresentException ex) {
+				// The type needs a missing library, so no key can read it either.
+			}
 		}
 
 		void register(Method method, Class<?> owner) {

@@ -15,6 +15,7 @@ import org.springframework.aot.hint.predicate.RuntimeHintsPredicates;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.beans.factory.support.RegisteredBean;
 import org.springframework.beans.factory.support.RootBeanDefinition;
+import org.springframework.core.OverridingClassLoader;
 import org.springframework.mock.env.MockEnvironment;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -26,10 +27,14 @@ class LockAnnotationAotProcessorTests {
 	private final RuntimeHints hints = new RuntimeHints();
 
 	LockAnnotationAotProcessorTests() {
+		process(Service.class);
+	}
+
+	private void process(Class<?> beanClass) {
 		DefaultListableBeanFactory beans = new DefaultListableBeanFactory();
 		beans.registerSingleton("environment", new MockEnvironment().withProperty("tenant-key", "#{#p0[0].code}"));
 		beans.registerBeanDefinition("region", new RootBeanDefinition(Region.class));
-		beans.registerBeanDefinition("service", new RootBeanDefinition(Service.class));
+		beans.registerBeanDefinition("service", new RootBeanDefinition(beanClass));
 		GenerationContext generation = mock(GenerationContext.class, (call) -> this.hints);
 		new LockAnnotationAotProcessor().processAheadOfTime(RegisteredBean.of(beans, "service"))
 			.applyTo(generation, null);
@@ -74,6 +79,34 @@ class LockAnnotationAotProcessorTests {
 		assertInvocable(Service.class, "work");
 	}
 
+	@Test
+	void recursiveBoundsAreFollowed() {
+		process(RecursiveService.class);
+		assertInvocable(Node.class, "parent");
+	}
+
+	@Test
+	void parameterMayReferToMissingClass() throws Exception {
+		ClassLoader withoutAddress = new OverridingClassLoader(getClass().getClassLoader()) {
+
+			@Override
+			protected boolean isEligibleForOverriding(String name) {
+				return name.startsWith(LockAnnotationAotProcessorTests.class.getName());
+			}
+
+			@Override
+			public Class<?> loadClass(String name) throws ClassNotFoundException {
+				if (name.equals(Address.class.getName())) {
+					throw new ClassNotFoundException(name);
+				}
+				return super.loadClass(name);
+			}
+
+		};
+		process(withoutAddress.loadClass(Checkout.class.getName()));
+		assertInvocable(Order.class, "total");
+	}
+
 	private void assertInvocable(Class<?> type, String method) {
 		assertThat(RuntimeHintsPredicates.reflection().onMethodInvocation(type, method)).accepts(this.hints);
 	}
@@ -110,6 +143,31 @@ class LockAnnotationAotProcessorTests {
 
 		@WithLock("#{#day.name()}")
 		void recursiveType(DayOfWeek day) {
+		}
+
+	}
+
+	static class RecursiveService<N extends Node<N>> {
+
+		@WithLock("#{#node.parent.children[0]}")
+		<C extends Comparable<? super C>, E extends Enum<E>> void visit(N node, Node<?> other, List<C> values,
+				E[] constants, Class<? extends Enum<?>> type) {
+		}
+
+	}
+
+	interface Node<N extends Node<N>> {
+
+		N parent();
+
+		List<? extends Node<? extends N>> children();
+
+	}
+
+	static class Checkout {
+
+		@WithLock("#{#order.total}")
+		void pay(Customer customer, Order order) {
 		}
 
 	}
