@@ -51,15 +51,19 @@ class RuntimeHintsCoverageTests {
 		.compile("Class(Utils|Loader)?\\.(forName|isPresent|resolveClassName|loadClass)");
 
 	private static final Pattern REFLECTIVE_CALL = Pattern.compile(String.join("|", CLASS_LOOKUP.pattern(),
-			"Class(Utils)?\\.(get|has)(Declared|Static)?(Method|Field|Constructor|RecordComponent).*",
+			"Class(Utils)?\\.(get|has)(Declared|Static)?(Method|Field|Constructor|RecordComponent|Classes|Permitted).*",
 			"Class(Loader)?\\.(get(System)?Resource.*|newInstance)", "Method\\.invoke", "Constructor\\.newInstance",
-			"Field\\.[gs]et(Boolean|Int|Long)?", "ReflectionUtils\\.(find|get|set|invoke|doWith|accessible).*",
+			"Field\\.[gs]et(Boolean|Byte|Char|Short|Int|Long|Float|Double)?",
+			"ReflectionUtils\\.(find|get|set|invoke|doWith|accessible).*",
 			"(DirectFieldAccessor|BeanWrapper(Impl)?|\\w*PropertyAccessor)\\.(<init>|[gs]etPropertyValue)",
 			"(PropertyAccessorFactory|BeanUtils|MethodIntrospector|ServiceLoader|ResourceBundle|\\w+Elf)\\..*",
 			"(ClassPathResource|ProxyFactory(Bean)?|SpelExpressionParser)\\.<init>", "Proxy\\.newProxyInstance",
-			"MethodHandles\\$Lookup\\..*", "Atomic\\w+FieldUpdater\\.newUpdater"));
+			"\\w*(ResourceLoader|ResourcePatternResolver|ApplicationContext)\\.getResources?", "AopUtils\\.invoke.*",
+			"\\w*MethodInvoker\\.invoke", "MethodHandles\\$Lookup\\..*", "Atomic\\w+FieldUpdater\\.newUpdater"));
 
 	private static final RuntimeHints hints = new RuntimeHints();
+
+	private static final List<RuntimeHintsRegistrar> registrars = new ArrayList<>();
 
 	private static final List<String> resources = new ArrayList<>();
 
@@ -72,7 +76,8 @@ class RuntimeHintsCoverageTests {
 			.map(BeanUtils::instantiateClass);
 		Stream.concat(imported, AotServices.factories().load(RuntimeHintsRegistrar.class).stream())
 			.filter((registrar) -> registrar.getClass().getName().startsWith("io.dlock."))
-			.forEach((registrar) -> registrar.registerHints(hints, null));
+			.forEach(registrars::add);
+		registrars.forEach((registrar) -> registrar.registerHints(hints, null));
 	}
 
 	@BeforeAll
@@ -86,7 +91,7 @@ class RuntimeHintsCoverageTests {
 						resources.add(root.relativize(file).toString().replace('\\', '/'));
 					}
 					else if (!NOT_IN_IMAGE.matcher(name).matches()) {
-						Usage usage = classes.computeIfAbsent(name.replaceAll("[$.].*", ""), (key) -> new Usage());
+						Usage usage = classes.computeIfAbsent(name.replaceAll("[$.].*", ""), (key) -> new Usage(root));
 						new ClassReader(Files.readAllBytes(file)).accept(usage, ClassReader.SKIP_DEBUG);
 					}
 				}
@@ -102,16 +107,28 @@ class RuntimeHintsCoverageTests {
 			.allMatch((name) -> RuntimeHintsPredicates.resource().forResource(name).test(hints), "has a resource hint");
 	}
 
+	/** The hint of another module does not count, because that module may be absent. */
 	@Test
-	void everyClassThatIsLookedUpByNameHasHint() {
-		assertThat(classes.values()
-			.stream()
-			.filter((usage) -> usage.calls.stream().anyMatch(CLASS_LOOKUP.asMatchPredicate()))
-			.flatMap((usage) -> usage.classNames.stream())
-			// ReactiveMethods only compares this name.
-			.filter((name) -> !name.equals("kotlinx.coroutines.flow.Flow"))).isNotEmpty()
-			.allMatch((name) -> RuntimeHintsPredicates.reflection().onType(TypeReference.of(name)).test(hints),
-					"has a reflection hint");
+	void everyClassThatIsLookedUpByNameHasHintInItsModule() {
+		assertThat(classes.values())
+			.filteredOn((usage) -> usage.calls.stream().anyMatch(CLASS_LOOKUP.asMatchPredicate()))
+			.isNotEmpty()
+			.allSatisfy((usage) -> assertThat(usage.classNames)
+				// ReactiveMethods only compares this name.
+				.filteredOn((name) -> !name.equals("kotlinx.coroutines.flow.Flow"))
+				.allMatch((name) -> RuntimeHintsPredicates.reflection()
+					.onType(TypeReference.of(name))
+					.test(hintsOf(usage.module)), "has a reflection hint in " + usage.module));
+	}
+
+	private static RuntimeHints hintsOf(Path module) {
+		RuntimeHints moduleHints = new RuntimeHints();
+		for (RuntimeHintsRegistrar registrar : registrars) {
+			if (Files.exists(module.resolve(registrar.getClass().getName().replace('.', '/') + ".class"))) {
+				registrar.registerHints(moduleHints, null);
+			}
+		}
+		return moduleHints;
 	}
 
 	@Test
@@ -137,8 +154,11 @@ class RuntimeHintsCoverageTests {
 
 		private final List<String> classNames = new ArrayList<>();
 
-		Usage() {
+		private final Path module;
+
+		Usage(Path module) {
 			super(SpringAsmInfo.ASM_VERSION);
+			this.module = module;
 		}
 
 		private void addCall(String owner, String name) {
