@@ -229,7 +229,7 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	@Test
 	void oneTimeJobIsNotReportedAsUnscheduled(CapturedOutput output) {
 		assertThat(status(start(OneTimeJob.class)).schedule()).isNotEqualTo("-");
-		assertThat(output).doesNotContain("are not scheduled on this instance");
+		assertThat(output).doesNotContain("have no task of their own");
 	}
 
 	@Test

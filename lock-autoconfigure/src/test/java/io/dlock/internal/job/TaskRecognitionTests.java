@@ -9,6 +9,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ScheduledFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 import io.dlock.annotation.SingletonJob;
@@ -17,14 +18,17 @@ import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.internal.job.operations.JobPoller;
 import io.dlock.internal.job.operations.JobReport;
+import io.dlock.internal.job.scheduling.JobSchedulingConfigurer;
 import org.junit.jupiter.api.Named;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -33,6 +37,9 @@ import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Lazy;
+import org.springframework.context.annotation.Primary;
+import org.springframework.context.annotation.Scope;
+import org.springframework.context.annotation.ScopedProxyMode;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.EnableAsync;
 import org.springframework.scheduling.annotation.EnableScheduling;
@@ -88,14 +95,22 @@ class TaskRecognitionTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(classes = { SwallowingCaller.class, AsyncCaller.class, ReactiveCaller.class })
-	void callFromScheduledMethodFailsAndIsLogged(Class<?> caller, CapturedOutput output) {
-		this.runner.withUserConfiguration(YearlyJobs.class, caller).run((context) -> {
-			this.scheduler.fire();
-			await().untilAsserted(() -> assertThat(output).containsPattern(
-					"ERROR.*ExecutionClaimer.*Job 'yearly.*" + caller.getSimpleName() + ".*Move @SingletonJob"));
-			assertThat(this.calls.names).isEmpty();
-		});
+	@ValueSource(classes = { SwallowingCaller.class, AsyncCaller.class, ReactiveCaller.class, LockedCaller.class,
+			RegisteredCaller.class })
+	void callOfScheduledJobFailsAndIsLogged(Class<?> caller, CapturedOutput output) {
+		for (String cron : List.of("@yearly", Scheduled.CRON_DISABLED)) {
+			this.scheduler.tasks.clear();
+			int start = output.length();
+			this.runner.withPropertyValues("cron=" + cron)
+				.withUserConfiguration(YearlyJobs.class, caller)
+				.run((context) -> {
+					this.scheduler.fire();
+					await().untilAsserted(() -> assertThat(output.toString().substring(start))
+						.containsPattern("ERROR.*ExecutionClaimer.*Job 'yearly.*" + caller.getSimpleName()
+								+ ".*Move @SingletonJob"));
+					assertThat(this.calls.names).isEmpty();
+				});
+		}
 	}
 
 	@ParameterizedTest
@@ -116,24 +131,77 @@ class TaskRecognitionTests {
 	}
 
 	@Test
+	void startupNamesAllJobsWithoutTaskInOneLine(CapturedOutput output) {
+		this.runner.withPropertyValues("cron=-").withUserConfiguration(YearlyJobs.class).run((context) -> {
+			context.getBean(JobPoller.class).start();
+			assertThat(output).containsPattern(NO_TASK + ".*'report'.*'yearly'.*Move @SingletonJob");
+		});
+	}
+
+	@Test
 	void lazilyInjectedJobIsRecognized() {
 		this.runner.withUserConfiguration(LazySchedule.class)
 			.run((context) -> assertThat(describe(context, "report").schedule()).isEqualTo("every PT24H"));
 	}
 
 	@ParameterizedTest
-	@ValueSource(booleans = { false, true })
-	void wrappedScheduledMethodRunsOnce(boolean opaque, CapturedOutput output) {
+	@MethodSource("agents")
+	void wrappedScheduledMethodRunsOnce(UnaryOperator<Runnable> agent, boolean opaque, CapturedOutput output) {
+		schedule((tasks, report) -> instrument(tasks, agent)).withUserConfiguration(OuterJob.class)
+			.run((context) -> assertRunsOnce(context, "outer", opaque, output));
+	}
+
+	@Test
+	void agentWithStateDoesNotHideBean(CapturedOutput output) {
 		schedule((tasks, report) -> {
-			Runnable task = tasks.getFixedRateTaskList().get(0).getRunnable();
-			tasks.setFixedRateTasks(Map.of(opaque ? new Opaque(task) : new Traced(task), DAY.toMillis()));
-		}).withUserConfiguration(OuterJob.class).run((context) -> {
-			assertThat(describe(context, "outer").schedule()).isEqualTo(opaque ? "-" : "every PT24H");
-			this.scheduler.fire();
-			this.scheduler.fire();
-			assertThat(this.calls.names).containsOnlyOnce("outer");
-			assertThat(output.toString().contains("was not recognized")).isEqualTo(opaque);
+			tasks.addFixedRateTask(report, DAY);
+			instrument(tasks, (task) -> new ForTenant("north", task));
+		}).run((context) -> assertRunsOnce(context, "report", false, output));
+	}
+
+	@Test
+	void jobHasOneTaskIfConfigurerDecoratesScheduler() {
+		schedule((tasks, report) -> {
+			tasks.setScheduler(new ProxyFactory(tasks.getScheduler()).getProxy());
+			tasks.addFixedRateTask(report, DAY);
+		}).run((context) -> {
+			assertThat(context.getBean(JobOperations.class).start("report", "ann")).isPresent();
+			await().until(() -> this.calls.names.equals(List.of("report")));
+			assertThat(context.getBean(JobSchedulingConfigurer.class).tasks()).hasSize(1);
 		});
+	}
+
+	@SuppressWarnings("UnnecessaryMethodReference") // It is the wrapper under test.
+	static Stream<Arguments> agents() {
+		return Stream.of(agent("plain", Traced::new, false), agent("lambda", (task) -> task::run, false),
+				agent("with state", (task) -> new ForTenant("north", task), false), agent("opaque", Opaque::new, true),
+				agent("opaque lambda", (task) -> new Opaque(task)::run, true));
+	}
+
+	private static Arguments agent(String name, UnaryOperator<Runnable> wrapper, boolean opaque) {
+		return Arguments.of(Named.of(name, wrapper), opaque);
+	}
+
+	/** Wraps the task that Spring has created, as tracing agents do. */
+	private static void instrument(ScheduledTaskRegistrar tasks, UnaryOperator<Runnable> agent) {
+		Runnable task = tasks.getFixedRateTaskList().get(0).getRunnable();
+		tasks.setFixedRateTasks(Map.of(agent.apply(task), DAY.toMillis()));
+	}
+
+	private void assertRunsOnce(ApplicationContext context, String job, boolean opaque, CapturedOutput output) {
+		assertThat(describe(context, job).schedule()).isEqualTo(opaque ? "-" : "every PT24H");
+		this.scheduler.fire();
+		this.scheduler.fire();
+		assertThat(this.calls.names).containsOnlyOnce(job);
+		assertThat(output.toString().contains("was not recognized")).isEqualTo(opaque);
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void beanBehindJdkProxyIsRecognized(boolean scoped, CapturedOutput output) {
+		this.runner.withPropertyValues("spring.aop.proxy-target-class=false")
+			.withUserConfiguration(scoped ? ScopedExport.class : Export.class, ExportSchedule.class)
+			.run((context) -> assertRunsOnce(context, "export", false, output));
 	}
 
 	@Test
@@ -310,6 +378,37 @@ class TaskRecognitionTests {
 
 	}
 
+	@Primary
+	static class Export extends Job implements Runnable {
+
+		@Override
+		@SingletonJob("export")
+		public void run() {
+			this.calls.names.add("export");
+		}
+
+	}
+
+	static class ScopedExport {
+
+		@Bean
+		@Primary
+		@Scope(scopeName = "prototype", proxyMode = ScopedProxyMode.INTERFACES)
+		Export export() {
+			return new Export();
+		}
+
+	}
+
+	static class ExportSchedule {
+
+		@Bean
+		SchedulingConfigurer schedule(Runnable export) {
+			return (tasks) -> tasks.addFixedRateTask(export, DAY);
+		}
+
+	}
+
 	static class OuterJob extends Job {
 
 		@Autowired
@@ -345,13 +444,13 @@ class TaskRecognitionTests {
 	static class YearlyJobs extends Job {
 
 		@SingletonJob("yearly")
-		@Scheduled(cron = "@yearly")
+		@Scheduled(cron = "${cron}")
 		void blocking() {
 			this.calls.names.add("yearly");
 		}
 
 		@SingletonJob("yearly-reactive")
-		@Scheduled(cron = "@yearly")
+		@Scheduled(cron = "${cron}")
 		Mono<Boolean> reactive() {
 			return Mono.fromCallable(() -> this.calls.names.add("yearly-reactive"));
 		}
@@ -371,6 +470,30 @@ class TaskRecognitionTests {
 		void call() {
 			assertThatIllegalStateException().isThrownBy(this.jobs::blocking)
 				.withMessageContaining("SwallowingCaller.call");
+		}
+
+	}
+
+	static class LockedCaller extends Caller {
+
+		@WithLock("caller")
+		@Scheduled(fixedRateString = "1d")
+		void call() {
+			assertThatIllegalStateException().isThrownBy(this.jobs::blocking);
+		}
+
+	}
+
+	static class RegisteredCaller extends Caller implements SchedulingConfigurer, Runnable {
+
+		@Override
+		public void configureTasks(ScheduledTaskRegistrar tasks) {
+			tasks.addFixedRateTask(this, DAY);
+		}
+
+		@Override
+		public void run() {
+			assertThatIllegalStateException().isThrownBy(this.jobs::blocking);
 		}
 
 	}

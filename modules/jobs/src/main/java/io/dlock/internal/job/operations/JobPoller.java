@@ -77,7 +77,6 @@ public final class JobPoller implements AutoCloseable {
 		}
 		logUnprotectedMethods();
 		logJobsWithoutSchedule();
-		logInactiveSchedules();
 		if (this.operations.isSchedulingEnabled() && !jobNames().isEmpty()) {
 			ScheduledFuture<?> unused = this.executor.scheduleWithFixedDelay(this::poll, 0,
 					JobTask.POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
@@ -93,31 +92,16 @@ public final class JobPoller implements AutoCloseable {
 	}
 
 	private void logJobsWithoutSchedule() {
-		List<JobDefinition> jobs = this.operations.findUnscheduled()
-			.filter((job) -> !job.hasScheduledAnnotation())
-			.toList();
-		if (!jobs.isEmpty()) {
-			logger.atLevel(this.operations.hasOtherTasks() ? Level.WARN : Level.INFO)
-				.log("These jobs have no task of their own, and fail if a recurring task calls them: {}. {}", jobs,
-						ExecutionClaimer.SCHEDULING_ADVICE);
+		List<JobDefinition> jobs = this.operations.findUnscheduled().toList();
+		List<JobDefinition> annotated = jobs.stream().filter(JobDefinition::hasScheduledAnnotation).toList();
+		if (!annotated.isEmpty() && !this.operations.isSchedulingEnabled()) {
+			logger.warn("@EnableScheduling is missing, so these jobs are not scheduled on this instance: {}", jobs);
 		}
-	}
-
-	private void logInactiveSchedules() {
-		List<JobDefinition> unscheduled = this.operations.findUnscheduled()
-			.filter(JobDefinition::hasScheduledAnnotation)
-			.toList();
-		if (unscheduled.isEmpty()) {
-			return;
-		}
-		if (this.operations.isSchedulingEnabled()) {
-			logger.info(
-					"These jobs are not scheduled on this instance, probably because their cron expression is '-': {}",
-					unscheduled);
-		}
-		else {
-			logger.warn("@EnableScheduling is missing, so these jobs are not scheduled on this instance: {}",
-					unscheduled);
+		else if (!jobs.isEmpty()) {
+			// A schedule that is disabled with "-" is deliberate.
+			logger.atLevel((this.operations.hasOtherTasks() && !annotated.equals(jobs)) ? Level.WARN : Level.INFO)
+				.log("These jobs have no task of their own, or a cron expression of '-', and fail if a recurring task"
+						+ " calls them: {}. {}", jobs, ExecutionClaimer.SCHEDULING_ADVICE);
 		}
 	}
 
