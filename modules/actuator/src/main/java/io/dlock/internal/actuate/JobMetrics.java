@@ -10,23 +10,9 @@ import io.micrometer.core.instrument.binder.MeterBinder;
 /**
  * {@link MeterBinder} for the state of scheduled jobs and workers.
  */
-public final class JobMetrics implements MeterBinder {
+public record JobMetrics(JobPoller jobs, WorkerSupervisor workers) implements MeterBinder {
 
 	private static final String NAME_TAG = "name";
-
-	private final JobPoller jobs;
-
-	private final WorkerSupervisor workers;
-
-	/**
-	 * Creates a binder.
-	 * @param jobs the jobs of the application context
-	 * @param workers the workers of the application context
-	 */
-	public JobMetrics(JobPoller jobs, WorkerSupervisor workers) {
-		this.jobs = jobs;
-		this.workers = workers;
-	}
 
 	@Override
 	public void bindTo(MeterRegistry registry) {
