@@ -184,7 +184,7 @@ final class SharedWaiterQueue implements Waiter.Queue {
 		this.respondedAt = lease.acquiredAt();
 		while (!this.undecided.isEmpty() && this.undecided.iterator().next().isOlderThanCommandTimeout()) {
 			this.holder = lease.grant().id().instanceId();
-			decideOldest(this.submitted.size());
+			decideOldest(this.submitted.size(), lease.definition().limit() == Integer.MAX_VALUE);
 		}
 	}
 
@@ -217,7 +217,11 @@ final class SharedWaiterQueue implements Waiter.Queue {
 			this.removal.accept(this);
 		}
 		else if (!this.undecided.isEmpty() && this.failure == null) {
-			decide();
+			// Their wait starts if the store has queued an earlier request.
+			int lastPosition = lastSubmittedPosition();
+			while (lastPosition > 0 && !this.undecided.isEmpty()) {
+				decideOldest(lastPosition, false);
+			}
 		}
 	}
 
@@ -240,22 +244,15 @@ final class SharedWaiterQueue implements Waiter.Queue {
 		}
 	}
 
-	/**
-	 * Starts the wait of the undecided waiters if the store has queued an earlier one.
-	 */
-	private void decide() {
-		int lastPosition = lastSubmittedPosition();
-		while (lastPosition > 0 && !this.undecided.isEmpty()) {
-			decideOldest(lastPosition);
-		}
-	}
-
-	private void decideOldest(int lastPosition) {
+	private void decideOldest(int lastPosition, boolean onlyReadersAhead) {
 		Waiter waiter = this.undecided.iterator().next();
 		this.undecided.remove(waiter);
 		if (waiter.canWait()) {
 			this.waiting.add(waiter);
 			waiter.onQueued(this.holder, lastPosition + this.waiting.size());
+		}
+		else if (onlyReadersAhead) {
+			submit(waiter);
 		}
 		else {
 			waiter.finish(Waiter.Outcome.failed(FailureReason.HELD, this.holder));

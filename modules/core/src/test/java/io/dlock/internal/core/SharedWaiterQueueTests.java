@@ -180,7 +180,7 @@ class SharedWaiterQueueTests {
 	}
 
 	@ParameterizedTest
-	@CsvSource({ "1, 0", "1, 1", "1, 3", READER + ", 0", READER + ", 1", READER + ", 3" })
+	@CsvSource({ "1, 0", "1, 1", "1, 3", READER + ", 1", READER + ", 3" })
 	void backlogTimesOutWhileStoreGrantsEarlierRequests(int limit, int timeoutSeconds) {
 		Duration timeout = Duration.ofSeconds(timeoutSeconds);
 		List<CompletableFuture<Optional<HeldLease>>> backlog = request(6 * MAX_REQUESTS, limit, timeout.plusMillis(1));
@@ -191,6 +191,17 @@ class SharedWaiterQueueTests {
 		}
 		assertThat(last).isCompletedWithValue(Optional.empty());
 		assertThat(backlog).allSatisfy((waiter) -> assertThat(waiter).isCompleted());
+	}
+
+	@Test
+	void backlogOfReadersDoesNotMakeReadLockAppearHeld() {
+		request(6 * MAX_REQUESTS, READER, LONG);
+		CompletableFuture<Optional<HeldLease>> attempt = request(READER, Duration.ZERO);
+		for (int round = 0; round < 4; round++) {
+			this.fixture.time.advance(Duration.ofMillis(800));
+			this.fixture.store.drain(StubLockStore.Acquire.class).forEach((request) -> request.granted(100));
+		}
+		assertThat(attempt).matches(this::isAcquired);
 	}
 
 	@Test
