@@ -1,6 +1,7 @@
 package io.dlock.internal.aop;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -14,7 +15,13 @@ import io.dlock.annotation.WithLock;
 import io.dlock.annotation.WithPermit;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.aop.WithPermitTests.ModelCall;
+import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.RegistrySettings;
+import io.dlock.internal.reactive.ReactorAdvice;
+import io.dlock.internal.store.LockStore;
+import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.reactive.ReactiveLocks;
+import io.micrometer.observation.ObservationRegistry;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -23,6 +30,8 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.beans.factory.DisposableBean;
+import org.springframework.context.support.GenericApplicationContext;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatException;
@@ -80,14 +89,50 @@ class LockWithPermitTests {
 
 	@ParameterizedTest
 	@ValueSource(booleans = { false, true })
-	void workWaitsForPermitUnderLock(boolean reactive) {
-		Permit taken = this.provider.tryAcquire().orElseThrow();
-		CompletableFuture<String> result = pay(reactive, () -> CurrentLock.lease().key());
-		await().until(() -> this.context.log().contains("listening provider"));
-		assertThat(this.context.isHeld("order")).isTrue();
-		taken.close();
-		assertThat(result).succeedsWithin(TIMEOUT).isEqualTo("order");
-		assertThat(this.context.locks.registry().leases()).isEmpty();
+	void twoInstancesShareLockAndPermit(boolean reactive) {
+		InMemoryLockStore store = new InMemoryLockStore(System::nanoTime);
+		try (var one = startInstance(store); var two = startInstance(store.forAnotherInstance())) {
+			DefaultLockRegistry locksOfOne = one.getBean(DefaultLockRegistry.class);
+			DefaultLockRegistry locksOfTwo = two.getBean(DefaultLockRegistry.class);
+			DistributedSemaphore providerOfTwo = locksOfTwo.obtainSemaphore("provider", 1);
+			Permit taken = providerOfTwo.tryAcquire().orElseThrow();
+			CompletableFuture<String> response = new CompletableFuture<>();
+			CompletableFuture<String> first = pay(one.getBean(Payments.class),
+					locksOfOne.obtainSemaphore("provider", 1), reactive, response::join);
+			await().until(() -> isWaiting(locksOfOne, "provider"));
+			CompletableFuture<String> second = CompletableFuture.completedFuture(two.getBean(Payments.class))
+				.thenComposeAsync(
+						(payments) -> pay(payments, providerOfTwo, reactive, () -> CurrentLock.lease().key()));
+			await().until(() -> isWaiting(locksOfTwo, "order"));
+			assertThat(response.getNumberOfDependents()).isZero();
+			taken.close();
+			await().until(() -> response.getNumberOfDependents() > 0);
+			assertThat(providerOfTwo.tryAcquire()).isEmpty();
+			assertThat(isWaiting(locksOfTwo, "order")).isTrue();
+			response.complete("done");
+			assertThat(first).succeedsWithin(TIMEOUT).isEqualTo("done");
+			assertThat(second).succeedsWithin(TIMEOUT).isEqualTo("order");
+			assertThat(locksOfOne.leases()).isEmpty();
+			assertThat(locksOfTwo.leases()).isEmpty();
+		}
+	}
+
+	private static boolean isWaiting(DefaultLockRegistry locks, String key) {
+		return locks.describe(1).awaited().stream().anyMatch((wait) -> wait.key().equals(key) && wait.holder() != null);
+	}
+
+	private static GenericApplicationContext startInstance(LockStore store) {
+		var locks = new DefaultLockRegistry(store,
+				new RegistrySettings("test", Duration.ofSeconds(10), Duration.ofSeconds(2)), List.of());
+		locks.start();
+		GenericApplicationContext beans = new GenericApplicationContext();
+		beans.registerBean(DefaultLockRegistry.class, () -> locks);
+		beans.registerBean(DisposableBean.class, () -> () -> locks.stop(Duration.ZERO, TIMEOUT));
+		beans.registerBean(LockAnnotationBeanPostProcessor.class, () -> new LockAnnotationBeanPostProcessor(beans,
+				new LockAttributeSource(beans), () -> locks, () -> ObservationRegistry.NOOP, ReactorAdvice::new));
+		beans.registerBean(Payments.class);
+		beans.refresh();
+		return beans;
 	}
 
 	@ParameterizedTest
@@ -116,9 +161,13 @@ class LockWithPermitTests {
 	}
 
 	private CompletableFuture<String> pay(boolean reactive, Supplier<String> work) {
-		Payments payments = this.context.start(Payments.class);
-		return reactive ? payments.mono(this.provider, ReactiveLocks.fromCallable(work::get)).toFuture()
-				: payments.future(this.provider, work);
+		return pay(this.context.start(Payments.class), this.provider, reactive, work);
+	}
+
+	private static CompletableFuture<String> pay(Payments payments, DistributedSemaphore provider, boolean reactive,
+			Supplier<String> work) {
+		return reactive ? payments.mono(provider, ReactiveLocks.fromCallable(work::get)).toFuture()
+				: payments.future(provider, work);
 	}
 
 	static class Payments {
