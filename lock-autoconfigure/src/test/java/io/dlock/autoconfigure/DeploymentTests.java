@@ -9,6 +9,11 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -19,14 +24,18 @@ import io.dlock.event.EventRecorder;
 import jakarta.servlet.Filter;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.autoconfigure.context.LifecycleAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.boot.web.servlet.FilterRegistrationBean;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
@@ -80,6 +89,39 @@ class DeploymentTests {
 						() -> Stream
 							.generate(() -> CompletableFuture.supplyAsync(() -> work(locks, "lock"), (Executor) pool))
 							.limit(tasks));
+			});
+	}
+
+	@Test
+	void endlessTaskWithoutLocksDoesNotBlockShutdown() {
+		closeDuringEndlessTask("1h", (locks, task) -> task.run());
+	}
+
+	@Test
+	@ExtendWith(OutputCaptureExtension.class)
+	void holderInPoolGetsOnlyOneGracePeriod(CapturedOutput output) {
+		closeDuringEndlessTask("100ms", (locks, task) -> locks.obtain("order").run(task::run));
+		assertThat(output).contains("Lost lock 'order'").doesNotContain("Graceful shutdown is waiting");
+	}
+
+	private static void closeDuringEndlessTask(String gracePeriod, BiConsumer<LockRegistry, Runnable> caller) {
+		ThreadPoolTaskExecutor pool = new ThreadPoolTaskExecutor();
+		pool.setAcceptTasksAfterContextClose(true);
+		Semaphore end = new Semaphore(0);
+		new ApplicationContextRunner()
+			.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class, LifecycleAutoConfiguration.class))
+			.withPropertyValues("dlock.store=memory", "spring.lifecycle.timeout-per-shutdown-phase=" + gracePeriod)
+			.withBean(ThreadPoolTaskExecutor.class, () -> pool)
+			.run((context) -> {
+				Runnable task = new FutureTask<>(() -> end.tryAcquire(1, TimeUnit.DAYS));
+				Future<?> unused = pool.submit(() -> caller.accept(context.getBean(LockRegistry.class), task));
+				await().until(end::hasQueuedThreads);
+				try {
+					assertThat(CompletableFuture.runAsync(context::close)).succeedsWithin(Duration.ofSeconds(20));
+				}
+				finally {
+					end.release();
+				}
 			});
 	}
 

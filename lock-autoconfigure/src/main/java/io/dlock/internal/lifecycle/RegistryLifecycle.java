@@ -150,30 +150,33 @@ public final class RegistryLifecycle implements SmartLifecycle {
 			this.registry.stop(Duration.ZERO, this.storeTimeout);
 			return;
 		}
-		Duration gracePeriod = this.gracePeriod.get();
-		awaitExecutors(gracePeriod);
-		long start = System.nanoTime();
-		this.registry.finishWork(gracePeriod, this.storeTimeout);
-		Duration remaining = gracePeriod.minusNanos(System.nanoTime() - start);
-		this.remainingGracePeriod = remaining.isNegative() ? Duration.ZERO : remaining;
+		long deadline = System.nanoTime() + this.gracePeriod.get().toNanos();
+		awaitExecutors(deadline);
+		this.registry.finishWork(timeUntil(deadline), this.storeTimeout);
+		this.remainingGracePeriod = timeUntil(deadline);
 		if (!prerequisites().stream().allMatch(StorePrerequisite::lastsUntilDestruction)) {
 			// This is the last opportunity to release the remaining locks.
 			this.registry.stop(this.remainingGracePeriod, this.storeTimeout);
 		}
 	}
 
+	private static Duration timeUntil(long deadline) {
+		return Duration.ofNanos(Math.max(0, deadline - System.nanoTime()));
+	}
+
 	/**
 	 * An executor that is configured to complete its tasks on shutdown skips its
 	 * lifecycle phase and is still running. Its queued tasks hold nothing, so all would
-	 * be rejected.
+	 * be rejected. The wait ends once no lock has been in use for a second.
 	 */
-	private void awaitExecutors(Duration timeout) {
-		Collection<ExecutorConfigurationSupport> executors = this.context
-			.getBeansOfType(ExecutorConfigurationSupport.class, false, false)
-			.values();
-		long deadline = System.nanoTime() + timeout.toNanos();
-		while (executors.stream().anyMatch((executor) -> executor.isRunning() && hasTasks(executor))
-				&& deadline - System.nanoTime() > 0 && !Thread.currentThread().isInterrupted()) {
+	private void awaitExecutors(long deadline) {
+		var executors = this.context.getBeansOfType(ExecutorConfigurationSupport.class, false, false).values();
+		int idleMillis = 0;
+		while (idleMillis < 1000 && !timeUntil(deadline).isZero() && !Thread.currentThread().isInterrupted()
+				&& this.registry.isRunning()
+				&& executors.stream().anyMatch((executor) -> executor.isRunning() && hasTasks(executor))) {
+			InstanceStatus status = this.registry.describe(1);
+			idleMillis = (status.held().isEmpty() && status.awaited().isEmpty()) ? idleMillis + 10 : 0;
 			LockSupport.parkNanos(Duration.ofMillis(10).toNanos());
 		}
 	}

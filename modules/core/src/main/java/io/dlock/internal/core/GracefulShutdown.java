@@ -136,7 +136,7 @@ final class GracefulShutdown {
 			.toList();
 		if (!holders.isEmpty() && !this.gracePeriod.isZero()) {
 			logger.info("Graceful shutdown is waiting up to {} s for these locks to be released: {}",
-					this.gracePeriod.toSeconds(), holders);
+					Math.round(this.gracePeriod.toMillis() / 1000.0), holders);
 		}
 		awaitWorkDuringGracePeriod();
 		this.locks.cancelWaiters((waiter) -> true);
