@@ -93,8 +93,11 @@ class DeploymentTests {
 	}
 
 	@Test
-	void endlessTaskWithoutLocksDoesNotBlockShutdown() {
-		closeDuringEndlessTask("1h", (locks, task) -> task.run());
+	void endlessTaskWithoutLocksDoesNotBlockShutdownOfLeader() {
+		closeDuringEndlessTask("1h", (locks, task) -> {
+			await().until(locks.joinElection("leader")::isLeader);
+			task.run();
+		});
 	}
 
 	@Test

@@ -5,6 +5,7 @@ import java.util.Collection;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 
+import io.dlock.LockKind;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.InstanceStatus;
@@ -175,8 +176,8 @@ public final class RegistryLifecycle implements SmartLifecycle {
 		while (idleMillis < 1000 && !timeUntil(deadline).isZero() && !Thread.currentThread().isInterrupted()
 				&& this.registry.isRunning()
 				&& executors.stream().anyMatch((executor) -> executor.isRunning() && hasTasks(executor))) {
-			InstanceStatus status = this.registry.describe(1);
-			idleMillis = (status.held().isEmpty() && status.awaited().isEmpty()) ? idleMillis + 10 : 0;
+			boolean held = this.registry.leases().stream().anyMatch((lease) -> lease.kind() != LockKind.LEADERSHIP);
+			idleMillis = (held || !this.registry.describe(1).awaited().isEmpty()) ? 0 : idleMillis + 10;
 			LockSupport.parkNanos(Duration.ofMillis(10).toNanos());
 		}
 	}
