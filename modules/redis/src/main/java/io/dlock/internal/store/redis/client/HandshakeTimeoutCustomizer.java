@@ -13,17 +13,11 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
  * timeout fired while the client was shutting down, Netty would log "Failed to submit a
  * listener notification task" as an error.
  */
-public final class HandshakeTimeoutCustomizer implements NettyCustomizer {
-
-	private final NettyCustomizer delegate;
+public record HandshakeTimeoutCustomizer(NettyCustomizer delegate) implements NettyCustomizer {
 
 	public HandshakeTimeoutCustomizer() {
 		this(new NettyCustomizer() {
 		});
-	}
-
-	public HandshakeTimeoutCustomizer(NettyCustomizer delegate) {
-		this.delegate = delegate;
 	}
 
 	@Override
