@@ -18,6 +18,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import org.springframework.boot.actuate.endpoint.Access;
+import org.springframework.boot.actuate.endpoint.OperationResponseBody;
 import org.springframework.boot.actuate.endpoint.annotation.Endpoint;
 import org.springframework.boot.actuate.endpoint.annotation.ReadOperation;
 import org.springframework.context.annotation.ImportRuntimeHints;
@@ -250,6 +251,63 @@ public class DlockEndpoint {
 			}
 			throw ex;
 		}
+	}
+
+	/**
+	 * Description of a force-released lock.
+	 *
+	 * @param key the key of the lock
+	 * @param instanceId the instance whose lease was revoked
+	 * @param fencingToken the fencing token of the revoked lease
+	 */
+	public record LockReleaseDescriptor(String key, String instanceId,
+			long fencingToken) implements OperationResponseBody {
+	}
+
+	/**
+	 * Description of an application's jobs.
+	 *
+	 * @param jobs the {@code @SingletonJob} methods
+	 * @param unprotectedTasks the {@code @Scheduled} methods that run on every instance
+	 */
+	public record JobsDescriptor(List<JobDescriptor> jobs,
+			List<String> unprotectedTasks) implements OperationResponseBody {
+	}
+
+	/**
+	 * Description of a manually started execution.
+	 *
+	 * @param name the name of the job
+	 * @param instanceId the instance on which the execution runs
+	 */
+	public record JobRunDescriptor(String name, String instanceId) implements OperationResponseBody {
+	}
+
+	/**
+	 * Description of a job that was paused or resumed.
+	 *
+	 * @param name the name of the job
+	 * @param paused whether its schedule is now paused
+	 */
+	public record JobPauseDescriptor(String name, boolean paused) implements OperationResponseBody {
+	}
+
+	/**
+	 * Description of a job's cancellation.
+	 *
+	 * @param name the name of the job
+	 * @param cancelled whether the cancellation was recorded, which does not imply that
+	 * the execution has already ended
+	 */
+	public record JobCancellationDescriptor(String name, boolean cancelled) implements OperationResponseBody {
+	}
+
+	/**
+	 * Description of a failed operation.
+	 *
+	 * @param message the reason for the failure
+	 */
+	public record ErrorDescriptor(String message) implements OperationResponseBody {
 	}
 
 }

@@ -1,5 +1,11 @@
 package io.dlock.internal.actuate;
 
+import io.dlock.internal.actuate.DlockEndpoint.JobCancellationDescriptor;
+import io.dlock.internal.actuate.DlockEndpoint.JobPauseDescriptor;
+import io.dlock.internal.actuate.DlockEndpoint.JobRunDescriptor;
+import io.dlock.internal.actuate.DlockEndpoint.JobsDescriptor;
+import io.dlock.internal.actuate.DlockEndpoint.LockReleaseDescriptor;
+
 import org.springframework.boot.actuate.endpoint.annotation.DeleteOperation;
 import org.springframework.boot.actuate.endpoint.annotation.ReadOperation;
 import org.springframework.boot.actuate.endpoint.annotation.WriteOperation;

@@ -12,10 +12,10 @@ class EndpointRuntimeHints implements RuntimeHintsRegistrar {
 	@Override
 	public void registerHints(RuntimeHints hints, @Nullable ClassLoader classLoader) {
 		hints.resources().registerPattern("io/dlock/internal/actuate/dashboard.*");
-		new BindingReflectionHintsRegistrar().registerReflectionHints(hints.reflection(), InstanceDescriptor.class,
-				LocksDescriptor.class, LockReleaseDescriptor.class, JobsDescriptor.class, JobRunDescriptor.class,
-				JobPauseDescriptor.class, JobCancellationDescriptor.class, WorkersDescriptor.class,
-				ErrorDescriptor.class);
+		BindingReflectionHintsRegistrar bindings = new BindingReflectionHintsRegistrar();
+		bindings.registerReflectionHints(hints.reflection(), DlockEndpoint.class.getClasses());
+		bindings.registerReflectionHints(hints.reflection(), InstanceDescriptor.class, LocksDescriptor.class,
+				WorkersDescriptor.class);
 	}
 
 }

@@ -32,7 +32,7 @@ public record InstanceDescriptor(String instanceId, String version, Instant star
 	static InstanceDescriptor of(InstanceStatus instance) {
 		List<HeldLockDescriptor> heldLocks = instance.held().stream().map(HeldLockDescriptor::of).toList();
 		List<AwaitedLockDescriptor> awaitedLocks = instance.awaited().stream().map(AwaitedLockDescriptor::of).toList();
-		return new InstanceDescriptor(instance.id(), instance.version(), instance.startedAt(),
+		return new InstanceDescriptor(instance.id(), InstanceStatus.VERSION, instance.startedAt(),
 				StoreDescriptor.of(instance), heldLocks, awaitedLocks, instance.leaderships(), !instance.complete());
 	}
 

@@ -13,7 +13,6 @@ import org.jspecify.annotations.Nullable;
  * A snapshot of an instance's locks and its connection to the store, for monitoring.
  *
  * @param id the instance ID, as it appears in the store
- * @param version the dlock version
  * @param startedAt when the registry was started
  * @param store a description of the store
  * @param unavailableSince the start of the current outage, or {@code null}
@@ -24,9 +23,9 @@ import org.jspecify.annotations.Nullable;
  * @param leaderships the elections that the instance has joined, and whether it leads
  * @param complete whether both lists of locks are complete
  */
-public record InstanceStatus(String id, String version, Instant startedAt, String store,
-		@Nullable Instant unavailableSince, @Nullable String unavailableReason, List<String> problems,
-		List<HeldLock> held, List<AwaitedLock> awaited, Map<String, Boolean> leaderships, boolean complete) {
+public record InstanceStatus(String id, Instant startedAt, String store, @Nullable Instant unavailableSince,
+		@Nullable String unavailableReason, List<String> problems, List<HeldLock> held, List<AwaitedLock> awaited,
+		Map<String, Boolean> leaderships, boolean complete) {
 
 	/** The version of dlock. */
 	public static final String VERSION = DlockVersion.get();

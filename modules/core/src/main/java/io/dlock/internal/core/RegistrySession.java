@@ -96,9 +96,9 @@ final class RegistrySession implements StoreListener {
 		OutageTracker.Outage outage = this.outageTracker.longestOutage();
 		Instant unavailableSince = (outage != null) ? outage.since() : null;
 		String unavailableReason = (outage != null) ? outage.reason() : null;
-		return new InstanceStatus(this.store.instanceId(), InstanceStatus.VERSION, this.startedAt,
-				this.store.description(), unavailableSince, unavailableReason, this.storeProblems, held,
-				awaited.stream().limit(limit).toList(), leaderByKey, complete);
+		return new InstanceStatus(this.store.instanceId(), this.startedAt, this.store.description(), unavailableSince,
+				unavailableReason, this.storeProblems, held, awaited.stream().limit(limit).toList(), leaderByKey,
+				complete);
 	}
 
 	// Commands to the store
