@@ -1,5 +1,6 @@
 package io.dlock.internal.actuate;
 
+import java.util.Map;
 import java.util.function.Supplier;
 
 import org.aopalliance.intercept.MethodInterceptor;
@@ -26,7 +27,7 @@ public record Boot3HealthInterceptor(Supplier<LockHealth> health) implements Met
 		// The method is either health() or getHealth(boolean includeDetails).
 		Object[] arguments = invocation.getArguments();
 		boolean includeDetails = arguments.length == 0 || Boolean.TRUE.equals(arguments[0]);
-		return HEALTH_FACTORY.getValue(includeDetails ? current : current.withoutDetails());
+		return HEALTH_FACTORY.getValue(includeDetails ? current : new LockHealth(current.status(), Map.of()));
 	}
 
 }

@@ -40,12 +40,4 @@ public record LockHealth(String status, Map<String, ?> details) {
 		return new LockHealth("OUT_OF_SERVICE", Map.of("reason", reason));
 	}
 
-	/**
-	 * Returns this health without its details.
-	 * @return a health with the same status
-	 */
-	public LockHealth withoutDetails() {
-		return new LockHealth(this.status, Map.of());
-	}
-
 }

@@ -183,9 +183,4 @@ public final class AttributeResolver {
 		return (ConfigurableListableBeanFactory) this.context.getAutowireCapableBeanFactory();
 	}
 
-	/** Returns a supplier of a bean, including its proxy. */
-	public Supplier<Object> beanSupplier(TargetBean bean) {
-		return () -> this.context.getBean(bean.name());
-	}
-
 }

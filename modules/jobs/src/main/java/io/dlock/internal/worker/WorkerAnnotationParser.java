@@ -52,8 +52,8 @@ public final class WorkerAnnotationParser implements LockAnnotationParser {
 		}
 		KeyTemplate key = resolver.parseKey(SingletonWorker.class, annotation.key().isEmpty() ? id : annotation.key(),
 				method);
-		return new WorkerDefinition(resolver.beanSupplier(bean), method, resolver.displayName(id, key, method, bean),
-				key);
+		return new WorkerDefinition(() -> resolver.beanFactory().getBean(bean.name()), method,
+				resolver.displayName(id, key, method, bean), key);
 	}
 
 	private static void validate(Method method, Class<?> beanClass) {

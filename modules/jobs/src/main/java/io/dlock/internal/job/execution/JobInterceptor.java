@@ -7,6 +7,7 @@ import java.util.function.Supplier;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
+import io.dlock.LockKind;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.internal.aop.LockAttributeSource;
 import io.dlock.internal.aop.LockInterceptor;
@@ -92,7 +93,7 @@ public final class JobInterceptor implements LockInterceptor {
 
 	/** Returns the lock for a direct call. */
 	DistributedLock obtainLock(JobDefinition job, String key) {
-		return job.obtainLock(key, this.registry.get());
+		return this.registry.get().obtain(key, LockKind.JOB, job.lockOptions(), job.minHold(), null);
 	}
 
 	/**
