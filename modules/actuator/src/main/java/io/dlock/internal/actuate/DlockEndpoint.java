@@ -1,5 +1,7 @@
 package io.dlock.internal.actuate;
 
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionException;
 import java.util.function.Supplier;
@@ -11,8 +13,10 @@ import io.dlock.internal.job.history.ExecutionRecord.State;
 import io.dlock.internal.job.history.JobCancellation;
 import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.internal.job.operations.JobReport;
+import io.dlock.internal.store.LockStore.LockListing;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.worker.WorkerSupervisor;
+import io.dlock.internal.worker.WorkerSupervisor.WorkerReport;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -308,6 +312,67 @@ public class DlockEndpoint {
 	 * @param message the reason for the failure
 	 */
 	public record ErrorDescriptor(String message) implements OperationResponseBody {
+	}
+
+	/**
+	 * Description of the locks that are held by any instance.
+	 *
+	 * @param locks the held locks
+	 * @param truncated whether further locks may be held
+	 */
+	public record LocksDescriptor(List<LockDescriptor> locks, boolean truncated) implements OperationResponseBody {
+
+		static LocksDescriptor of(LockListing found) {
+			List<LockDescriptor> locks = new ArrayList<>();
+			for (LockStatus lock : found.locks()) {
+				// A lock can be released between being found and being described.
+				LockHolder holder = lock.holder();
+				if (holder != null) {
+					locks.add(LockDescriptor.of(holder, lock));
+				}
+			}
+			return new LocksDescriptor(locks, !found.complete());
+		}
+
+	}
+
+	/**
+	 * Description of an application's workers.
+	 *
+	 * @param workers the {@code @SingletonWorker} methods
+	 */
+	public record WorkersDescriptor(List<WorkerDescriptor> workers) implements OperationResponseBody {
+
+		static WorkersDescriptor of(List<WorkerReport> workers) {
+			return new WorkersDescriptor(workers.stream().map(WorkerDescriptor::of).toList());
+		}
+
+		/**
+		 * Description of a worker.
+		 *
+		 * @param name the name of the worker
+		 * @param key the key of its lock
+		 * @param instanceId the instance on which it runs, or {@code null} if there is
+		 * none or the store is unavailable
+		 * @param runningSince when that instance acquired the lock
+		 * @param lastFailure the last invocation that threw an exception, if any
+		 */
+		public record WorkerDescriptor(String name, String key, @Nullable String instanceId,
+				@Nullable Instant runningSince, @Nullable ExecutionDescriptor lastFailure) {
+
+			static WorkerDescriptor of(WorkerReport worker) {
+				ExecutionDescriptor lastFailure = worker.failures().isEmpty() ? null
+						: ExecutionDescriptor.of(worker.failures().get(0));
+				LockHolder holder = worker.holder();
+				if (holder == null) {
+					return new WorkerDescriptor(worker.name(), worker.key(), null, null, lastFailure);
+				}
+				return new WorkerDescriptor(worker.name(), worker.key(), holder.instanceId(), holder.acquiredAt(),
+						lastFailure);
+			}
+
+		}
+
 	}
 
 }

@@ -5,6 +5,8 @@ import io.dlock.internal.actuate.DlockEndpoint.JobPauseDescriptor;
 import io.dlock.internal.actuate.DlockEndpoint.JobRunDescriptor;
 import io.dlock.internal.actuate.DlockEndpoint.JobsDescriptor;
 import io.dlock.internal.actuate.DlockEndpoint.LockReleaseDescriptor;
+import io.dlock.internal.actuate.DlockEndpoint.LocksDescriptor;
+import io.dlock.internal.actuate.DlockEndpoint.WorkersDescriptor;
 
 import org.springframework.boot.actuate.endpoint.annotation.DeleteOperation;
 import org.springframework.boot.actuate.endpoint.annotation.ReadOperation;

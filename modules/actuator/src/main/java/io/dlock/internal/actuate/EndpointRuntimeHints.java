@@ -14,8 +14,7 @@ class EndpointRuntimeHints implements RuntimeHintsRegistrar {
 		hints.resources().registerPattern("io/dlock/internal/actuate/dashboard.*");
 		BindingReflectionHintsRegistrar bindings = new BindingReflectionHintsRegistrar();
 		bindings.registerReflectionHints(hints.reflection(), DlockEndpoint.class.getClasses());
-		bindings.registerReflectionHints(hints.reflection(), InstanceDescriptor.class, LocksDescriptor.class,
-				WorkersDescriptor.class);
+		bindings.registerReflectionHints(hints.reflection(), InstanceDescriptor.class);
 	}
 
 }
