@@ -16,9 +16,6 @@ import org.jspecify.annotations.Nullable;
  */
 public record JobPolicy(int maxRetries, @Nullable Duration retryDelay, MisfirePolicy misfire) {
 
-	/** The default policy, which neither retries nor catches up. */
-	public static final JobPolicy NONE = new JobPolicy(0, null, MisfirePolicy.SKIP);
-
 	/** Returns whether failed executions are retried. */
 	public boolean hasRetries() {
 		return this.maxRetries > 0;

@@ -27,7 +27,7 @@ class JobPolicyTests {
 
 	@Test
 	void parseWhenNothingIsSetNeitherRetriesNorCatchesUp() {
-		assertThat(parse(Map.of())).isEqualTo(JobPolicy.NONE);
+		assertThat(parse(Map.of())).isEqualTo(new JobPolicy(0, null, MisfirePolicy.SKIP));
 	}
 
 	@Test

@@ -97,7 +97,8 @@ class ExecutionPlannerTests {
 	void nextFollowsHistoryAndSchedule(String name, @Nullable String executions, String schedule, String since,
 			String now, String next, String nextWithRetries) {
 		JobHistory history = history(executions);
-		assertThat(next(history, schedule, JobPolicy.NONE, JobPause.NONE, since, now)).isEqualTo(next);
+		assertThat(next(history, schedule, new JobPolicy(0, null, MisfirePolicy.SKIP), JobPause.NONE, since, now))
+			.isEqualTo(next);
 		assertThat(next(history, schedule, RETRY_AND_CATCH_UP, JobPause.NONE, since, now)).isEqualTo(nextWithRetries);
 	}
 
@@ -119,8 +120,9 @@ class ExecutionPlannerTests {
 					""")
 	void nextAppliesRetryAndMisfirePoliciesIndependently(String name, String executions, String schedule, String since,
 			String now, String neither, String retries, String runOnce, String both) {
-		List<JobPolicy> policies = List.of(JobPolicy.NONE, new JobPolicy(3, null, MisfirePolicy.SKIP),
-				new JobPolicy(0, null, MisfirePolicy.RUN_ONCE), RETRY_AND_CATCH_UP);
+		List<JobPolicy> policies = List.of(new JobPolicy(0, null, MisfirePolicy.SKIP),
+				new JobPolicy(3, null, MisfirePolicy.SKIP), new JobPolicy(0, null, MisfirePolicy.RUN_ONCE),
+				RETRY_AND_CATCH_UP);
 		assertThat(policies).map((policy) -> next(history(executions), schedule, policy, JobPause.NONE, since, now))
 			.containsExactly(neither, retries, runOnce, both);
 	}
@@ -172,7 +174,8 @@ class ExecutionPlannerTests {
 		JobHistory history = history(executions);
 		JobPause pause = new JobPause(false, time(resumed), "ann");
 		String instanceStart = now.equals("17:10") ? "17:05" : "11:30";
-		assertThat(next(history, schedule, JobPolicy.NONE, pause, instanceStart, now)).isEqualTo(next);
+		assertThat(next(history, schedule, new JobPolicy(0, null, MisfirePolicy.SKIP), pause, instanceStart, now))
+			.isEqualTo(next);
 		assertThat(next(history, schedule, RETRY_AND_CATCH_UP, pause, instanceStart, now)).isEqualTo(nextWithRetries);
 		JobPause paused = new JobPause(true, time(resumed), "ann");
 		assertThat(new ExecutionPlanner(schedule(schedule), RETRY_AND_CATCH_UP, paused).next(history,

@@ -39,7 +39,8 @@ class JobSimulationTests {
 	@Tag("slow")
 	void simulationDetectsInjectedBug(Bug bug) {
 		assertThat(LongStream.range(0, 100)
-			.mapToObj((seed) -> new JobSimulation(bug, false, JobPolicy.NONE, 20, seed).run()))
+			.mapToObj((seed) -> new JobSimulation(bug, false, new JobPolicy(0, null, MisfirePolicy.SKIP), 20, seed)
+				.run()))
 			.anyMatch((violations) -> !violations.isEmpty());
 	}
 

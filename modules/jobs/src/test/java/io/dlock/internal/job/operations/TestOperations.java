@@ -3,6 +3,7 @@ package io.dlock.internal.job.operations;
 import java.time.Instant;
 import java.util.List;
 
+import io.dlock.annotation.MisfirePolicy;
 import io.dlock.internal.job.definition.JobCatalog;
 import io.dlock.internal.job.definition.JobDefinition;
 import io.dlock.internal.job.definition.JobPolicy;
@@ -24,7 +25,7 @@ public final class TestOperations {
 		JobCatalog jobs = mock();
 		given(jobs.all()).willReturn(List.of(job));
 		return new JobOperations(jobs, claimer, mock()).markOverdueLogged(new JobReport(job.name(), job.key(), null,
-				JobPolicy.NONE, false, null, since, null, JobPause.NONE, null, null));
+				new JobPolicy(0, null, MisfirePolicy.SKIP), false, null, since, null, JobPause.NONE, null, null));
 	}
 
 }
