@@ -60,7 +60,7 @@ final class JobMethodInvocation extends LockedInvocation {
 
 	@Override
 	protected void onCompletion(@Nullable Throwable failure, @Nullable LossReason lossReason, boolean stopped) {
-		boolean shuttingDown = this.claim != null && this.claim.repository().registry().isStopping();
+		boolean shuttingDown = this.claim != null && this.claim.isStopping();
 		ExecutionOutcome outcome = new ExecutionOutcome(failure, lossReason, stopped, shuttingDown);
 		State state = outcome.state();
 		if (this.claim != null) {
