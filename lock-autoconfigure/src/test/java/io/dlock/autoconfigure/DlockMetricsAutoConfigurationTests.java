@@ -3,6 +3,7 @@ package io.dlock.autoconfigure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
@@ -35,6 +36,7 @@ import reactor.core.publisher.Mono;
 
 import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.autoconfigure.context.LifecycleProperties;
 import org.springframework.boot.micrometer.metrics.autoconfigure.CompositeMeterRegistryAutoConfiguration;
 import org.springframework.boot.micrometer.metrics.autoconfigure.MeterRegistryCustomizer;
 import org.springframework.boot.micrometer.metrics.autoconfigure.MetricsAutoConfiguration;
@@ -126,14 +128,21 @@ class DlockMetricsAutoConfigurationTests {
 
 	@Test
 	void permitGaugesAreTaggedWithMethodAndCoverAllItsKeys() {
-		this.metricsContextRunner.withBean("model", Model.class).run((context) -> {
-			MeterRegistry meters = context.getBean(MeterRegistry.class);
-			Disposable calls = Flux.range(0, 100).flatMap((i) -> context.getBean(Model.class).ask(i % 2)).subscribe();
-			await().untilAsserted(
-					() -> assertThat(permitGauges(meters)).containsExactlyInAnyOrder("active model.ask(int) 4",
-							"waiters model.ask(int) 96", "active programmatic 0", "waiters programmatic 0"));
-			calls.dispose();
-		});
+		// The calls never complete, so the shutdown must not wait for them.
+		LifecycleProperties lifecycle = new LifecycleProperties();
+		lifecycle.setTimeoutPerShutdownPhase(Duration.ZERO);
+		this.metricsContextRunner.withBean(LifecycleProperties.class, () -> lifecycle)
+			.withBean("model", Model.class)
+			.run((context) -> {
+				MeterRegistry meters = context.getBean(MeterRegistry.class);
+				Disposable calls = Flux.range(0, 100)
+					.flatMap((i) -> context.getBean(Model.class).ask(i % 2))
+					.subscribe();
+				await().untilAsserted(
+						() -> assertThat(permitGauges(meters)).containsExactlyInAnyOrder("active model.ask(int) 4",
+								"waiters model.ask(int) 96", "active programmatic 0", "waiters programmatic 0"));
+				calls.dispose();
+			});
 	}
 
 	@Test

@@ -457,10 +457,20 @@ class ArchitectureTests {
 			.results()
 			.toList();
 		assertThat(names).isNotEmpty();
+		Set<String> types = findAll("[ .]([A-Z]\\w++)(?=[ ;.(<])", sources);
+		Set<String> methods = findAll(" (\\w++)\\(", sources);
 		assertThat(names.stream()
-			.filter((name) -> !Pattern.compile("[ .]" + name.group(1) + "[ ;.(<]").matcher(sources).find()
-					|| (name.group(2) != null && !sources.contains(" " + name.group(2) + "(")))
+			.filter((name) -> !types.contains(name.group(1))
+					|| (name.group(2) != null && !methods.contains(name.group(2))))
 			.map(MatchResult::group)).isEmpty();
+	}
+
+	private static Set<String> findAll(String regex, String text) {
+		return Pattern.compile(regex)
+			.matcher(text)
+			.results()
+			.map((match) -> match.group(1))
+			.collect(Collectors.toSet());
 	}
 
 	private static String readAll(String suffix) throws IOException {
