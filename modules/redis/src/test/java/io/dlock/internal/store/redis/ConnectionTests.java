@@ -408,8 +408,9 @@ class ConnectionTests extends RedisTestSupport {
 			one.describe(KEY); // ensures that no command is pending
 			address.stall();
 			long startedAt = System.nanoTime();
+			// The timeout races with the connector, which closes the connection for it.
 			assertThat(failure(() -> one.tryAcquire(KEY, 1, LONG_TTL))).isNotInstanceOf(CommandNotSentException.class)
-				.hasMessageContaining("no response within 1000 ms");
+				.hasMessageFindingMatch("(no response within|unresponsive for) 1000 ms");
 			assertThat(Duration.ofNanos(System.nanoTime() - startedAt)).isGreaterThanOrEqualTo(Duration.ofMillis(950));
 			await().until(() -> one.listener().connections().lastIndexOf("connected") > 0);
 			assertThat(one.listener().causes().get(0)).hasMessageContaining("was unresponsive for 1000 ms");
