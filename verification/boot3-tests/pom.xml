@@ -231,7 +231,7 @@
 			<plugin>
 				<groupId>org.codehaus.mojo</groupId>
 				<artifactId>build-helper-maven-plugin</artifactId>
-				<version>3.6.1</version>
+				<version>3.9.0</version>
 				<executions>
 					<execution>
 						<goals>
