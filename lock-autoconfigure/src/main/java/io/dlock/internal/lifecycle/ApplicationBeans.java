@@ -49,16 +49,10 @@ public final class ApplicationBeans {
 			.toList();
 	}
 
-	/**
-	 * Returns whether a bean has a method with one of the annotations. Only the interface
-	 * may have it, as with a Spring Data repository.
-	 */
-	static boolean hasMethodAnnotatedWith(Object bean, String... annotationNames) {
-		return Stream
-			.concat(Stream.of(AopProxyUtils.ultimateTargetClass(bean)), Stream.of(bean.getClass().getInterfaces()))
-			.filter((type) -> !isFrameworkClass(type.getName()))
-			.flatMap(ApplicationBeans::methods)
-			.anyMatch((method) -> isAnnotated(method, annotationNames));
+	/** Returns whether a type has a method with one of the annotations. */
+	static boolean hasMethodAnnotatedWith(Class<?> type, String... annotationNames) {
+		return !isFrameworkClass(type.getName())
+				&& methods(type).anyMatch((method) -> isAnnotated(method, annotationNames));
 	}
 
 	private static boolean isAnnotated(Method method, String[] annotationNames) {
@@ -133,16 +127,22 @@ public final class ApplicationBeans {
 					|| !this.beanFactory.getBeanDefinition(name).isAbstract());
 	}
 
+	/** If the declaring class is unknown, the name decides. */
+	private boolean isDlockBean(String name) {
+		return isDeclaredByDlock(name) || (name.startsWith("dlock") && this.beanFactory.containsBeanDefinition(name)
+				&& declaringClass(this.beanFactory.getMergedBeanDefinition(name)) == null);
+	}
+
 	/**
 	 * The name alone is not sufficient, because the application may have a bean such as
 	 * {@code dlockDemoApplication}.
 	 */
-	private boolean isDlockBean(String name) {
+	boolean isDeclaredByDlock(String name) {
 		if (!name.startsWith("dlock") || !this.beanFactory.containsBeanDefinition(name)) {
 			return DLOCK_CLASS.matcher(name).matches();
 		}
 		String declaringClass = declaringClass(this.beanFactory.getMergedBeanDefinition(name));
-		return declaringClass == null || DLOCK_CLASS.matcher(declaringClass).matches();
+		return declaringClass != null && DLOCK_CLASS.matcher(declaringClass).matches();
 	}
 
 	private Stream<Class<?>> types() {

@@ -176,7 +176,7 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 		IgnoredAnnotationValidator validator = new IgnoredAnnotationValidator(source);
 		List<Method> methods = new ArrayList<>();
 		for (Class<?> type : BeanIntrospector.findTypes(bean)) {
-			validator.validateType(type);
+			source.validateType(type);
 			if (!(bean instanceof AopInfrastructureBean) && isEligible(type)) {
 				methods.addAll(source.findAttributes(beanName, type).keySet());
 			}

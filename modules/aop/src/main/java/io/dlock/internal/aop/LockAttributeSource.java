@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
@@ -31,6 +32,9 @@ public final class LockAttributeSource {
 	/** The attributes of the intercepted methods. */
 	private final Map<TargetBean, Map<Method, LockAttribute>> attributes = new ConcurrentHashMap<>();
 
+	/** Avoids inspecting each instance of a prototype or request-scoped bean. */
+	private final Set<Class<?>> validTypes = ConcurrentHashMap.newKeySet();
+
 	/**
 	 * Creates a source for {@link WithLock} and further annotations. If a method has
 	 * several, the first matching parser applies. The parser for {@link WithLock} is
@@ -56,6 +60,14 @@ public final class LockAttributeSource {
 
 	List<LockAnnotationParser> parsers() {
 		return this.parsers;
+	}
+
+	/** Rejects a lock annotation on the type itself. */
+	void validateType(Class<?> type) {
+		if (!this.validTypes.contains(type)) {
+			new IgnoredAnnotationValidator(this).validateType(type);
+			this.validTypes.add(type);
+		}
 	}
 
 	/** Whether a {@link LockInterceptor} applies to the method. */

@@ -27,6 +27,9 @@ public final class WorkerBeanCollector implements BeanPostProcessor, Ordered {
 	/** The classes of the beans with workers that have been created, by bean name. */
 	private final Map<String, Class<?>> workerBeans = new ConcurrentHashMap<>();
 
+	/** Avoids inspecting each instance of a prototype or request-scoped bean. */
+	private final Map<Class<?>, Boolean> hasWorkers = new ConcurrentHashMap<>();
+
 	private volatile boolean workerBeansCollected;
 
 	/**
@@ -41,7 +44,7 @@ public final class WorkerBeanCollector implements BeanPostProcessor, Ordered {
 	@Override
 	public Object postProcessAfterInitialization(Object bean, String beanName) {
 		Class<?> beanClass = ClassUtils.getUserClass(BeanIntrospector.targetClass(bean));
-		if (findWorkerMethods(beanClass).isEmpty()) {
+		if (!this.hasWorkers.computeIfAbsent(beanClass, (type) -> !findWorkerMethods(type).isEmpty())) {
 			return bean;
 		}
 		String name = ScopedProxyUtils.isScopedTarget(beanName) ? ScopedProxyUtils.getOriginalBeanName(beanName)
