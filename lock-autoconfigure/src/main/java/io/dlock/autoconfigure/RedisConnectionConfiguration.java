@@ -22,9 +22,10 @@ import io.lettuce.core.protocol.ProtocolVersion;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.Delay;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 import org.springframework.beans.factory.ObjectProvider;
-import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.context.properties.bind.BindException;
 import org.springframework.boot.context.properties.bind.Bindable;
@@ -32,8 +33,10 @@ import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.ssl.DefaultSslBundleRegistry;
 import org.springframework.boot.ssl.SslBundle;
 import org.springframework.boot.ssl.SslBundles;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.DependsOn;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.RedisClusterConfiguration;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
@@ -55,20 +58,31 @@ class RedisConnectionConfiguration {
 
 	static final String CONNECTION_FACTORY = "dlockRedisConnectionFactory";
 
+	static final String CLIENT_RESOURCES = "dlockClientResources";
+
+	private static final Logger logger = LoggerFactory.getLogger(RedisConnectionConfiguration.class);
+
+	private final ConfigurableApplicationContext context;
+
+	RedisConnectionConfiguration(ConfigurableApplicationContext context) {
+		this.context = context;
+	}
+
 	/**
 	 * Creates resources that resolve addresses like the application's client, but on
 	 * dedicated threads that the application cannot block. The reconnect delay is
 	 * constant, because Lettuce's default grows to 30 seconds.
 	 */
 	@Bean(defaultCandidate = false, destroyMethod = "shutdown")
-	@ConditionalOnMissingBean(name = "dlockClientResources")
+	@ConditionalOnMissingBean(name = CLIENT_RESOURCES)
 	ClientResources dlockClientResources(DlockProperties properties, ObjectProvider<DlockConnectionDetails> details,
 			ObjectProvider<RedisConnectionFactory> factories) {
 		ClientResources.Builder builder = ClientResources.builder()
 			.reconnectDelay(Delay.constant(Duration.ofMillis(200)))
 			.nettyCustomizer(new HandshakeTimeoutCustomizer());
-		if (!hasAddress(properties, details)
-				&& factories.getIfUnique() instanceof LettuceConnectionFactory application) {
+		LettuceConnectionFactory application = hasAddress(properties, details) ? null
+				: ConnectionFactories.asLettuce(factories.getIfUnique());
+		if (application != null) {
 			ClientResources inherited = application.getClientResources();
 			if (inherited != null) {
 				builder.addressResolverGroup(inherited.addressResolverGroup())
@@ -89,9 +103,12 @@ class RedisConnectionConfiguration {
 	 * build time.
 	 */
 	@Bean(autowireCandidate = false)
+	@DependsOn(CLIENT_RESOURCES)
 	LettuceConnectionFactory dlockRedisConnectionFactory(DlockProperties properties, Environment environment,
 			ObjectProvider<DlockConnectionDetails> details, ObjectProvider<RedisConnectionFactory> factories,
-			ObjectProvider<SslBundles> sslBundles, @Qualifier("dlockClientResources") ClientResources resources) {
+			ObjectProvider<SslBundles> sslBundles) {
+		// Looked up by name, because a replacement should not be an autowire candidate.
+		ClientResources resources = this.context.getBean(CLIENT_RESOURCES, ClientResources.class);
 		LettuceClientConfigurationBuilder client = LettuceClientConfiguration.builder().clientResources(resources);
 		DlockConnectionDetails custom = details.getIfAvailable();
 		if (custom != null) {
@@ -105,8 +122,9 @@ class RedisConnectionConfiguration {
 		if (application == null && factories.stream().findAny().isPresent()) {
 			throw addressRequired("has several RedisConnectionFactory beans");
 		}
-		rejectIneffectiveProperties(Binder.get(environment), !(application instanceof LettuceConnectionFactory));
-		if (application instanceof LettuceConnectionFactory lettuce) {
+		LettuceConnectionFactory lettuce = ConnectionFactories.asLettuce(application);
+		rejectIneffectiveProperties(Binder.get(environment), lettuce == null);
+		if (lettuce != null) {
 			return create(lettuce, client, properties);
 		}
 		return create(fromProperties("spring.data.redis", bindApplicationRedisProperties(environment, application),
@@ -114,8 +132,11 @@ class RedisConnectionConfiguration {
 	}
 
 	/** Copies the application's settings, overriding only those that dlock depends on. */
-	private static LettuceConnectionFactory create(LettuceConnectionFactory application,
+	private LettuceConnectionFactory create(LettuceConnectionFactory application,
 			LettuceClientConfigurationBuilder client, DlockProperties properties) {
+		if (!ConnectionFactories.hasConfiguration(application)) {
+			throw addressRequired("has a LettuceConnectionFactory without an address, such as a mock");
+		}
 		if (ConnectionFactories.configuration(application) instanceof RedisStaticMasterReplicaConfiguration) {
 			throw addressRequired("uses a static master/replica configuration, which does not identify the master");
 		}
@@ -128,7 +149,7 @@ class RedisConnectionConfiguration {
 				inherited.getClientOptions().orElseGet(ClientOptions::create), properties);
 	}
 
-	private static LettuceConnectionFactory create(Supplier<Settings> source, LettuceClientConfigurationBuilder client,
+	private LettuceConnectionFactory create(Supplier<Settings> source, LettuceClientConfigurationBuilder client,
 			ClientOptions options, DlockProperties properties) {
 		RotatingCredentials credentials = new RotatingCredentials(source, properties.connectTimeout());
 		if (credentials.initial().ssl() != null) {
@@ -144,7 +165,7 @@ class RedisConnectionConfiguration {
 				.timeoutOptions(TimeoutOptions.enabled(commandTimeout))
 				.build());
 		return new DedicatedConnectionFactory(credentials, client.commandTimeout(commandTimeout).build(),
-				client.commandTimeout(properties.connectTimeout()).build());
+				client.commandTimeout(properties.connectTimeout()).build(), this.context);
 	}
 
 	private static Settings settings(DlockConnectionDetails details) {
@@ -218,19 +239,30 @@ class RedisConnectionConfiguration {
 	 * Binds the address of an application that uses Jedis or Redisson. The relevant
 	 * {@code spring.data.redis.*} properties have the same names as dlock's.
 	 */
-	private static DlockProperties bindApplicationRedisProperties(Environment environment,
+	private DlockProperties bindApplicationRedisProperties(Environment environment,
 			@Nullable RedisConnectionFactory other) {
 		DlockProperties settings = Binder.get(environment).bindOrCreate("spring.data.redis", DlockProperties.class);
-		if (!settings.hasAddress()
-				&& (other != null || ClassUtils.isPresent("org.redisson.api.RedissonClient", null))) {
+		RedisAddressBeans beans = new RedisAddressBeans(this.context.getBeanFactory());
+		String override = beans.findOverride();
+		if (override != null) {
+			throw addressRequired("takes its Redis address from the bean '" + override
+					+ "', which dlock can follow only through a LettuceConnectionFactory");
+		}
+		boolean hasClient = other != null || ClassUtils.isPresent("org.redisson.api.RedissonClient", null);
+		if (hasClient && !settings.hasAddress()) {
 			throw addressRequired("has a Redis client whose address dlock cannot determine");
+		}
+		if (hasClient && !beans.hasAutoConfiguredFactory()) {
+			logger.warn("dlock uses the address in spring.data.redis.*, but cannot verify that the application's Redis"
+					+ " client does too. Set dlock.host, dlock.sentinel.nodes or dlock.cluster.nodes");
 		}
 		return settings;
 	}
 
 	private static RuntimeException addressRequired(String reason) {
 		return DlockProperties.invalid("host", "",
-				"The application " + reason + ". Set dlock.host, dlock.sentinel.nodes or dlock.cluster.nodes.");
+				"The application " + reason + ". Set dlock.host, dlock.sentinel.nodes or dlock.cluster.nodes."
+						+ " In a test without Redis, set dlock.store to memory.");
 	}
 
 	/** Fails if a property is set that would be ignored without a dlock address. */

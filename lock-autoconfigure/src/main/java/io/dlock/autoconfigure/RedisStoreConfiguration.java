@@ -12,6 +12,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.BeanNotOfRequiredTypeException;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -38,16 +39,14 @@ class RedisStoreConfiguration {
 	@Bean
 	ConnectionFactoryPrerequisite dlockConnectionFactoryPrerequisite(ConfigurableApplicationContext context) {
 		return new ConnectionFactoryPrerequisite(RedisConnectionConfiguration.CONNECTION_FACTORY,
-				context.getBean(RedisConnectionConfiguration.CONNECTION_FACTORY, LettuceConnectionFactory.class),
-				context);
+				connectionFactory(context), context);
 	}
 
 	@Bean
 	RedisLockStore dlockLockStore(BeanFactory beans, DlockProperties properties,
 			ObjectProvider<RedisConnectionFactory> applications) {
 		properties.checkStore(DlockProperties.Store.REDIS);
-		LettuceConnectionFactory factory = beans.getBean(RedisConnectionConfiguration.CONNECTION_FACTORY,
-				LettuceConnectionFactory.class);
+		LettuceConnectionFactory factory = connectionFactory(beans);
 		String description = ConnectionFactories.description(factory);
 		logger.info("Storing locks in {}, database {}, with key prefix '{}'", description, factory.getDatabase(),
 				properties.keyPrefix());
@@ -56,6 +55,17 @@ class RedisStoreConfiguration {
 						() -> ConnectionFactories.addressHint(factory, applications.getIfUnique()),
 						properties.replicas().minAcks(), properties.replicas().ackTimeout(),
 						subscriptionTestInterval(properties.ttl())));
+	}
+
+	/** The application may have replaced the bean, and its aspects may proxy it. */
+	private static LettuceConnectionFactory connectionFactory(BeanFactory beans) {
+		String name = RedisConnectionConfiguration.CONNECTION_FACTORY;
+		Object bean = beans.getBean(name);
+		LettuceConnectionFactory factory = ConnectionFactories.asLettuce(bean);
+		if (factory == null) {
+			throw new BeanNotOfRequiredTypeException(name, LettuceConnectionFactory.class, bean.getClass());
+		}
+		return factory;
 	}
 
 	/**

@@ -28,6 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.support.StaticListableBeanFactory;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.ssl.SslBundles;
+import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.core.ResolvableType;
 import org.springframework.core.env.MapPropertySource;
 import org.springframework.core.env.StandardEnvironment;
@@ -146,10 +147,13 @@ class ClientSettingsTests {
 		DlockProperties properties = Binder.get(environment).bindOrCreate("dlock", DlockProperties.class);
 		var details = beans.getBeanProvider(DlockConnectionDetails.class);
 		var factories = beans.getBeanProvider(RedisConnectionFactory.class);
-		RedisConnectionConfiguration configuration = new RedisConnectionConfiguration();
+		GenericApplicationContext context = new GenericApplicationContext();
+		RedisConnectionConfiguration configuration = new RedisConnectionConfiguration(context);
+		context.registerBean(RedisConnectionConfiguration.CLIENT_RESOURCES, ClientResources.class,
+				() -> configuration.dlockClientResources(properties, details, factories));
+		context.refresh();
 		return configuration.dlockRedisConnectionFactory(properties, environment, details, factories,
-				beans.getBeanProvider(SslBundles.class),
-				configuration.dlockClientResources(properties, details, factories));
+				beans.getBeanProvider(SslBundles.class));
 	}
 
 	private static Stream<Method> getters(Class<?> type) {

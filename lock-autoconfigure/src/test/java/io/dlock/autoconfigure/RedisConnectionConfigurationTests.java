@@ -28,8 +28,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.beans.factory.NoSuchBeanDefinitionException;
 import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.beans.factory.config.BeanDefinitionCustomizer;
 import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.ssl.SslAutoConfiguration;
@@ -55,6 +57,7 @@ import org.springframework.data.redis.connection.lettuce.RedisCredentialsProvide
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.data.repository.CrudRepository;
 import org.springframework.test.util.ReflectionTestUtils;
+import org.springframework.util.ClassUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -232,6 +235,58 @@ class RedisConnectionConfigurationTests {
 		assertThat(DlockPropertiesTests.analyze(failure).getAction()).contains("@Table for JDBC");
 	}
 
+	@Test
+	void mockedApplicationFactoryRequiresAddressOrMemoryStore() {
+		ApplicationContextRunner runner = this.contexts.withBean(LettuceConnectionFactory.class,
+				() -> mock(LettuceConnectionFactory.class));
+		for (String setting : List.of("dlock.enabled=false", NOWHERE, "dlock.store=memory")) {
+			runner.withPropertyValues(setting).run((context) -> assertThat(context).hasNotFailed());
+		}
+		runner.withPropertyValues("spring.data.redis.port=2")
+			.run((context) -> DlockPropertiesTests.assertFailure(context, "dlock.store to memory"));
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { true, false })
+	void proxiedFactoryIsUnwrapped(boolean proxyTargetClass) {
+		for (String name : List.of("application", RedisConnectionConfiguration.CONNECTION_FACTORY)) {
+			ApplicationContextRunner runner = this.contexts.withBean(name, RedisConnectionFactory.class, () -> {
+				ProxyFactory proxy = new ProxyFactory(new LettuceConnectionFactory("127.0.0.1", 2));
+				proxy.setProxyTargetClass(proxyTargetClass);
+				return (RedisConnectionFactory) proxy.getProxy();
+			});
+			runner.withPropertyValues("dlock.enabled=false").run((context) -> assertThat(context).hasNotFailed());
+			runner.run((context) -> assertThat(context.getBean(LockStore.class).description())
+				.isEqualTo("Redis at 127.0.0.1:2"));
+		}
+	}
+
+	/** Spring Boot prefers each of these beans to the properties. */
+	@Test
+	void otherClientWithAddressFromBeanFailsStartup() {
+		Class<?> details = ClassUtils.resolveClassName(
+				BootAutoConfiguration.REDIS.type().getName().replace("AutoConfiguration", "ConnectionDetails"), null);
+		for (Object address : List.of(mock(details), new RedisStandaloneConfiguration("127.0.0.1", 3))) {
+			ApplicationContextRunner runner = withOtherClient()
+				.withInitializer((context) -> context.getBeanFactory().registerSingleton("container", address));
+			runner.run((context) -> DlockPropertiesTests.assertFailure(context, "'container'", "Set dlock.host"));
+			runner.withPropertyValues(NOWHERE).run((context) -> assertThat(context).hasNotFailed());
+		}
+	}
+
+	@Test
+	void otherClientThatMayIgnorePropertiesLogsWarning(CapturedOutput output) {
+		withOtherClient().withPropertyValues(NOWHERE).run((context) -> assertThat(context).hasNotFailed());
+		assertThat(output).doesNotContain("cannot verify");
+		withOtherClient().run((context) -> assertThat(factory(context).getPort()).isEqualTo(2));
+		assertThat(output).contains("cannot verify");
+	}
+
+	private ApplicationContextRunner withOtherClient() {
+		return this.withApplicationRedis.withPropertyValues("spring.data.redis.port=2")
+			.withBean(RedisConnectionFactory.class, () -> mock(RedisConnectionFactory.class));
+	}
+
 	/** A service that needs a lock may be created first. */
 	@Test
 	void applicationFactoryDeclaredAsInterfaceIsFound() {
@@ -388,6 +443,32 @@ class RedisConnectionConfigurationTests {
 				assertThat(factory(context)).isSameAs(factory);
 				assertThat(context.getBean(LockStore.class).description()).isEqualTo("Redis at 127.0.0.1:2");
 			});
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "true, true", "false, true", "true, false" })
+	void replacedBeanLogsWarningIfApplicationUsesItToo(boolean autowireCandidate, boolean defaultCandidate,
+			CapturedOutput output) {
+		boolean shared = autowireCandidate && defaultCandidate;
+		BeanDefinitionCustomizer candidate = (definition) -> {
+			definition.setAutowireCandidate(autowireCandidate);
+			((AbstractBeanDefinition) definition).setDefaultCandidate(defaultCandidate);
+		};
+		ApplicationContextRunner runner = this.withApplicationRedis.withPropertyValues("spring.data.redis.port=2");
+		runner
+			.withBean("dlockRedisConnectionFactory", LettuceConnectionFactory.class,
+					() -> new LettuceConnectionFactory("127.0.0.1", 1), candidate)
+			.run((context) -> assertThat(context.getBean(StringRedisTemplate.class).getConnectionFactory())
+				.hasFieldOrPropertyWithValue("port", shared ? 1 : 2));
+		runner
+			.withBean("dlockClientResources", ClientResources.class, ClientResources::create, candidate,
+					(definition) -> definition.setDestroyMethodName("shutdown"))
+			.run((context) -> {
+				assertThat(resources(context)).isSameAs(context.getBean("dlockClientResources"));
+				assertThat(context.containsBean("lettuceClientResources")).isEqualTo(!shared);
+			});
+		assertThat(output.getAll().lines()).filteredOn((line) -> line.contains("autowireCandidate = false"))
+			.hasSize(shared ? 2 : 0);
 	}
 
 	@Test

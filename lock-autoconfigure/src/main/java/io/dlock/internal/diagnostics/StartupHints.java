@@ -23,6 +23,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.boot.context.event.ApplicationReadyEvent;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
@@ -31,14 +32,14 @@ import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.event.ApplicationListenerMethodAdapter;
 import org.springframework.context.event.ContextRefreshedEvent;
-import org.springframework.context.event.EventListener;
+import org.springframework.context.event.GenericApplicationListener;
 import org.springframework.context.support.AbstractApplicationContext;
 import org.springframework.core.ResolvableType;
 
 /**
  * Logs hints about configurations that are valid but probably not what was intended.
  */
-public final class StartupHints {
+public final class StartupHints implements ApplicationListener<ContextRefreshedEvent> {
 
 	private static final Logger logger = LoggerFactory.getLogger(StartupHints.class);
 
@@ -73,19 +74,40 @@ public final class StartupHints {
 		this.workersEnabled = workersEnabled;
 	}
 
-	@EventListener
-	void onRefreshed(ContextRefreshedEvent event) {
+	@Override
+	public void onApplicationEvent(ContextRefreshedEvent event) {
+		if (this.context.isClosed()) {
+			return; // An earlier listener has closed it.
+		}
 		if (event.getApplicationContext() != this.context) {
-			if (event.getApplicationContext() instanceof ConfigurableApplicationContext child) {
+			if (event.getApplicationContext() instanceof ConfigurableApplicationContext child && !child.isClosed()) {
 				reportChildContext(child);
 			}
 			return;
 		}
+		// An @EventListener method fails if an earlier listener has closed the context.
+		this.context.addApplicationListener(
+				GenericApplicationListener.forEventType(ApplicationReadyEvent.class, this::onReady));
 		if (this.store == StoreInUse.JDBC) {
 			reportIgnoredProperties(REDIS_PROPERTIES, "the database", "redis");
 		}
 		if (this.store == StoreInUse.REDIS) {
 			reportIgnoredProperties(JDBC_PROPERTIES, "Redis", "jdbc");
+		}
+		reportSharedBean("dlockRedisConnectionFactory",
+				"store its own data on the lock server, regardless of spring.data.redis.*");
+		reportSharedBean("dlockClientResources",
+				"use it for its own Redis client, without Spring Boot's customizations");
+	}
+
+	/** Spring Boot's bean of the same type backs off for an ordinary bean. */
+	private void reportSharedBean(String name, String consequence) {
+		ConfigurableListableBeanFactory beanFactory = this.context.getBeanFactory();
+		if (beanFactory.containsBeanDefinition(name)
+				&& beanFactory.getBeanDefinition(name) instanceof AbstractBeanDefinition definition
+				&& definition.isAutowireCandidate() && definition.isDefaultCandidate()) {
+			logger.warn("Bean '{}' is an autowire candidate, so the application may {}."
+					+ " Declare it with @Bean(autowireCandidate = false)", name, consequence);
 		}
 	}
 
@@ -126,9 +148,8 @@ public final class StartupHints {
 		}
 	}
 
-	@EventListener
-	void onReady(ApplicationReadyEvent event) {
-		if (event.getApplicationContext() != this.context) {
+	private void onReady(ApplicationReadyEvent event) {
+		if (event.getApplicationContext() != this.context || this.context.isClosed()) {
 			return;
 		}
 		boolean candidate = this.context.getBean(LockEngine.class).registry().hasLeaderships()

@@ -8,6 +8,7 @@ import io.lettuce.core.ClientOptions;
 import io.lettuce.core.SslOptions;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.scope.ScopedObject;
 import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.boot.ssl.SslBundle;
@@ -27,8 +28,16 @@ public final class ConnectionFactories {
 
 	/** Returns the factory's configuration, for which there is no general getter. */
 	public static RedisConfiguration configuration(LettuceConnectionFactory factory) {
-		return (RedisConfiguration) Objects
-			.requireNonNull(new DirectFieldAccessor(target(factory)).getPropertyValue("configuration"));
+		return Objects.requireNonNull(findConfiguration(factory));
+	}
+
+	/** Returns whether the factory has a configuration, which a mock does not. */
+	public static boolean hasConfiguration(LettuceConnectionFactory factory) {
+		return findConfiguration(factory) != null;
+	}
+
+	private static @Nullable RedisConfiguration findConfiguration(LettuceConnectionFactory factory) {
+		return (RedisConfiguration) new DirectFieldAccessor(target(factory)).getPropertyValue("configuration");
 	}
 
 	/** Returns how long the factory's client waits for a socket to connect. */
@@ -40,9 +49,22 @@ public final class ConnectionFactories {
 			.getConnectTimeout();
 	}
 
-	/** Unwraps a scoped proxy, whose fields are not initialized. */
+	/**
+	 * Returns a bean as a Lettuce factory, looking through proxies that expose only its
+	 * interfaces, or {@code null} if it is something else.
+	 */
+	public static @Nullable LettuceConnectionFactory asLettuce(@Nullable Object bean) {
+		while (bean != null && !(bean instanceof LettuceConnectionFactory)) {
+			bean = AopProxyUtils.getSingletonTarget(bean);
+		}
+		return (LettuceConnectionFactory) bean;
+	}
+
+	/** Unwraps a class-based proxy, whose fields are not initialized. */
 	public static LettuceConnectionFactory target(LettuceConnectionFactory factory) {
-		return (factory instanceof ScopedObject scoped) ? (LettuceConnectionFactory) scoped.getTargetObject() : factory;
+		LettuceConnectionFactory target = asLettuce((factory instanceof ScopedObject scoped) ? scoped.getTargetObject()
+				: AopProxyUtils.getSingletonTarget(factory));
+		return (target != null) ? target(target) : factory;
 	}
 
 	/**
@@ -81,7 +103,8 @@ public final class ConnectionFactories {
 		RedisConfiguration configuration = configuration(factory);
 		// Without a dlock address, both factories share one configuration instance. A
 		// scoped bean is skipped because its scope may not be active.
-		if (application instanceof LettuceConnectionFactory lettuce && !(lettuce instanceof ScopedObject)
+		LettuceConnectionFactory lettuce = asLettuce(application);
+		if (lettuce != null && !(lettuce instanceof ScopedObject) && hasConfiguration(lettuce)
 				&& configuration(lettuce) != configuration) {
 			return ". dlock connects to " + describeConnection(factory) + ", and the application to "
 					+ describeConnection(lettuce)

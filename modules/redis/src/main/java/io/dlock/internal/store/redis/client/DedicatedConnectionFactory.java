@@ -1,10 +1,7 @@
 package io.dlock.internal.store.redis.client;
 
 import io.lettuce.core.AbstractRedisClient;
-import org.jspecify.annotations.Nullable;
 
-import org.springframework.context.ApplicationContext;
-import org.springframework.context.ApplicationContextAware;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
@@ -17,19 +14,20 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * command timeout. This factory therefore creates its client from a configuration that
  * has the connect timeout instead.
  */
-public final class DedicatedConnectionFactory extends LettuceConnectionFactory implements ApplicationContextAware {
+public final class DedicatedConnectionFactory extends LettuceConnectionFactory {
 
 	private final RotatingCredentials credentials;
 
 	private final LettuceClientConfiguration handshake;
 
-	private volatile @Nullable ApplicationContext context;
+	private final ConfigurableApplicationContext context;
 
 	public DedicatedConnectionFactory(RotatingCredentials credentials, LettuceClientConfiguration client,
-			LettuceClientConfiguration handshake) {
+			LettuceClientConfiguration handshake, ConfigurableApplicationContext context) {
 		super(credentials.initial().redis(), client);
 		this.credentials = credentials;
 		this.handshake = handshake;
+		this.context = context;
 	}
 
 	@Override
@@ -45,15 +43,8 @@ public final class DedicatedConnectionFactory extends LettuceConnectionFactory i
 	}
 
 	@Override
-	public void setApplicationContext(ApplicationContext context) {
-		this.context = context;
-	}
-
-	@Override
 	public void stop(Runnable callback) {
-		boolean closing = this.context instanceof ConfigurableApplicationContext configurable
-				&& configurable.isClosed();
-		if (!closing) {
+		if (!this.context.isClosed()) {
 			stop();
 		}
 		callback.run();
