@@ -16,6 +16,7 @@ import io.dlock.internal.diagnostics.StartupHints;
 import io.dlock.internal.diagnostics.StartupHints.StoreInUse;
 import io.dlock.internal.lifecycle.ContextEventDispatcher;
 import io.dlock.internal.lifecycle.CurrentRequest;
+import io.dlock.internal.lifecycle.InternalBeansPostProcessor;
 import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.lifecycle.RegistryDependencyPostProcessor;
 import io.dlock.internal.lifecycle.RegistryLifecycle;
@@ -73,6 +74,12 @@ public final class DlockAutoConfiguration {
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 	static PropertyNameValidator dlockPropertyNameValidator(Environment environment) {
 		return new PropertyNameValidator(environment, DlockProperties.class);
+	}
+
+	@Bean
+	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+	static InternalBeansPostProcessor dlockInternalBeansPostProcessor() {
+		return new InternalBeansPostProcessor();
 	}
 
 	@Bean
@@ -189,13 +196,16 @@ public final class DlockAutoConfiguration {
 	/** Joins the configured elections, but only in the context that owns the registry. */
 	@Bean
 	@ConditionalOnBean(value = LockEngine.class, search = SearchStrategy.CURRENT)
-	ApplicationListener<ApplicationReadyEvent> dlockLeaderElections(ApplicationContext context, LockEngine engine,
-			DlockProperties properties) {
-		return (event) -> {
-			if (event.getApplicationContext() == context) {
+	ApplicationListener<ApplicationReadyEvent> dlockLeaderElections(ConfigurableApplicationContext context,
+			LockEngine engine, DlockProperties properties) {
+		ApplicationListener<ApplicationReadyEvent> listener = (event) -> {
+			if (event.getApplicationContext() == context && !context.isClosed()) {
 				properties.leaderElection().keys().forEach(engine.registry()::joinElection);
 			}
 		};
+		// Run before the application's @EventListener methods, which may block.
+		context.addApplicationListener(listener);
+		return listener;
 	}
 
 	/**

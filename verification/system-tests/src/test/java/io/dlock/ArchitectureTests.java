@@ -106,6 +106,19 @@ class ArchitectureTests {
 		return CORE_DEPENDENCIES.keySet();
 	}
 
+	/** {@code InternalBeansPostProcessor} exempts dlock's beans from post-processing. */
+	@Test
+	void beansDoNotRelyOnPostProcessors() {
+		ArchRuleDefinition.noClasses()
+			.that()
+			.areNotAssignableTo(AutoConfigurationImportFilter.class)
+			.should()
+			.dependOnClassesThat()
+			.haveNameMatching("org\\.springframework\\.(web\\.)?context\\..*Aware|jakarta\\.annotation\\.PostConstruct"
+					+ "|org\\.springframework\\.beans\\.factory\\.annotation\\.(Autowired|Value)")
+			.check(this.classes);
+	}
+
 	@ParameterizedTest
 	@MethodSource("corePackages")
 	void packageHasOnlyAllowedDependencies(String name) {

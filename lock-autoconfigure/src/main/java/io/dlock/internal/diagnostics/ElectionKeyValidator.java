@@ -12,14 +12,15 @@ import io.dlock.internal.job.definition.JobDefinition;
 import io.dlock.internal.worker.WorkerSupervisor;
 
 import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.context.ApplicationListener;
 import org.springframework.context.event.ContextRefreshedEvent;
-import org.springframework.context.event.EventListener;
 
 /**
  * Fails startup if a worker or a job uses the key of a configured leader election. The
  * leader keeps that lock, so the method would never run.
  */
-public final class ElectionKeyValidator implements SmartInitializingSingleton {
+public final class ElectionKeyValidator
+		implements SmartInitializingSingleton, ApplicationListener<ContextRefreshedEvent> {
 
 	private final List<String> electionKeys;
 
@@ -39,8 +40,12 @@ public final class ElectionKeyValidator implements SmartInitializingSingleton {
 	}
 
 	/** Runs again after the refresh, because scheduling can create lazy job beans. */
-	@EventListener(ContextRefreshedEvent.class)
-	void validate() {
+	@Override
+	public void onApplicationEvent(ContextRefreshedEvent event) {
+		validate();
+	}
+
+	private void validate() {
 		for (String key : this.electionKeys) {
 			Method worker = this.workers.findMethod(key);
 			if (worker != null) {

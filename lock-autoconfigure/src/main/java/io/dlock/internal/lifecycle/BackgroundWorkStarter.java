@@ -10,20 +10,19 @@ import io.dlock.internal.worker.WorkerSupervisor;
 import org.springframework.boot.context.event.ApplicationReadyEvent;
 import org.springframework.boot.context.event.ApplicationStartedEvent;
 import org.springframework.boot.context.event.SpringApplicationEvent;
-import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationListener;
+import org.springframework.context.ConfigurableApplicationContext;
 
 /**
  * Starts job polling and workers once the application is ready. Events from child
- * contexts are ignored. This class is not final, so that an application's aspect on
- * listeners can proxy it.
+ * contexts are ignored.
  */
-public class BackgroundWorkStarter implements ApplicationListener<SpringApplicationEvent> {
+public final class BackgroundWorkStarter implements ApplicationListener<SpringApplicationEvent> {
 
 	/** Maximum time to wait for application runners before job polling starts. */
 	private static final Duration RUNNER_TIMEOUT = Duration.ofSeconds(30);
 
-	private final ApplicationContext context;
+	private final ConfigurableApplicationContext context;
 
 	private final JobPoller poller;
 
@@ -34,7 +33,7 @@ public class BackgroundWorkStarter implements ApplicationListener<SpringApplicat
 	/** Listed in the warning about slow application runners. */
 	private final List<String> electionKeys;
 
-	public BackgroundWorkStarter(ApplicationContext context, JobPoller poller, WorkerSupervisor workers,
+	public BackgroundWorkStarter(ConfigurableApplicationContext context, JobPoller poller, WorkerSupervisor workers,
 			boolean workersEnabled, List<String> electionKeys) {
 		this.context = context;
 		this.poller = poller;
@@ -45,6 +44,9 @@ public class BackgroundWorkStarter implements ApplicationListener<SpringApplicat
 
 	@Override
 	public void onApplicationEvent(SpringApplicationEvent event) {
+		if (this.context.isClosed()) {
+			return; // An earlier listener has closed it.
+		}
 		if (event instanceof ApplicationStartedEvent started && started.getApplicationContext() == this.context) {
 			this.poller.startWithin(RUNNER_TIMEOUT, this::waitingForRunners);
 		}

@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 import org.springframework.expression.Expression;
 import org.springframework.expression.spel.standard.SpelExpressionParser;
+import org.springframework.util.ReflectionUtils;
 
 /**
  * Implements Spring Boot 3's {@code HealthIndicator} in a proxy. dlock is compiled
@@ -23,6 +24,9 @@ public record Boot3HealthInterceptor(Supplier<LockHealth> health) implements Met
 
 	@Override
 	public @Nullable Object invoke(MethodInvocation invocation) {
+		if (ReflectionUtils.isToStringMethod(invocation.getMethod())) {
+			return "dlock health indicator";
+		}
 		LockHealth current = this.health.get();
 		// The method is either health() or getHealth(boolean includeDetails).
 		Object[] arguments = invocation.getArguments();

@@ -21,8 +21,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * A {@link LockStore} that uses a database table. Each command is a transition of
  * {@link StoredLock} that is applied to the row of the lock. This class is thread-safe.
+ * It is not final, so that its bean can be decorated.
  */
-public final class JdbcLockStore implements LockStore {
+public class JdbcLockStore implements LockStore {
 
 	private final JdbcStoreSettings settings;
 

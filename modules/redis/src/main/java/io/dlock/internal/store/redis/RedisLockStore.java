@@ -24,9 +24,9 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * <p>
  * The store opens dedicated connections with the client of a connection factory. The
  * factory must be started before the store and stopped after it. This class is
- * thread-safe.
+ * thread-safe. It is not final, so that its bean can be decorated.
  */
-public final class RedisLockStore implements LockStore {
+public class RedisLockStore implements LockStore {
 
 	private final LettuceConnectionFactory factory;
 
