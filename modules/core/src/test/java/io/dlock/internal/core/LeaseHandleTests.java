@@ -8,12 +8,14 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 
 import io.dlock.Lease;
 import io.dlock.LeaseGroup;
 import io.dlock.LockLostException;
 import io.dlock.LockRegistry;
 import io.dlock.LossReason;
+import io.dlock.context.CurrentLock;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import org.junit.jupiter.api.AfterEach;
@@ -60,6 +62,19 @@ class LeaseHandleTests {
 			return null;
 		}).given(lease).assertHeld();
 		assertThatExceptionOfType(LockLostException.class).isThrownBy(handle::assertHeld);
+	}
+
+	@Test
+	void closingNestedHandleKeepsSameLossListenerOfOuterHandle() {
+		CompletableFuture<Lease> acquired = this.fixture.acquire("a");
+		this.fixture.nextAcquire().granted(100);
+		Lease outer = acquired.join();
+		List<LossReason> losses = new ArrayList<>();
+		Consumer<LossReason> listener = losses::add;
+		outer.onLost(listener);
+		outer.run(() -> CurrentLock.lease().onLost(listener));
+		outer.reportStaleToken(200);
+		assertThat(losses).containsExactly(LossReason.TAKEN_OVER);
 	}
 
 	private HeldLease spyOnLease() {
