@@ -154,6 +154,9 @@ public class InMemoryLockStore implements LockStore {
 		/** Guarded by {@code this}. */
 		private Instant origin;
 
+		/** Guarded by {@code this}. */
+		private Instant nextCleanup = Instant.MIN;
+
 		Storage(LongSupplier nanoClock, Instant origin) {
 			this.origin = origin;
 			this.nanoClock = nanoClock;
@@ -179,7 +182,7 @@ public class InMemoryLockStore implements LockStore {
 				StoredLock lock = this.locks.computeIfAbsent(key, (absent) -> new StoredLock());
 				result = command.apply(lock, now);
 				notifications = lock.drainNotifications();
-				this.locks.values().removeIf((candidate) -> candidate.isObsolete(now));
+				removeObsoleteLocks(now);
 			}
 			for (GrantId id : notifications) {
 				StoreListener listener = this.listeners.get(id.instanceId());
@@ -188,6 +191,14 @@ public class InMemoryLockStore implements LockStore {
 				}
 			}
 			return result;
+		}
+
+		/** Scans all locks, and therefore runs at most once per second. */
+		private void removeObsoleteLocks(Instant now) {
+			if (!now.isBefore(this.nextCleanup)) {
+				this.locks.values().removeIf((lock) -> lock.isObsolete(now));
+				this.nextCleanup = now.plusSeconds(1);
+			}
 		}
 
 		synchronized List<LockStatus> describeAll() {
