@@ -23,12 +23,22 @@
 
 --#include keys.lua
 --#include grant.lua
+
+local GRANT_ID, IS_EXCLUSIVE, METADATA_NAME = ARGV[1], ARGV[6] == '0', ARGV[8]
+last_token = math.max(last_token, ARGV[3])
+
+-- The common case: a plain exclusive request finds the lock free and without waiters. It comes first, because every run
+-- pays for the functions that it defines and the numbers that it converts. With the same order in release.lua, an
+-- uncontended lock costs Redis about a tenth fewer instructions.
+local existing_keys = redis.call('EXISTS', LOCK, QUEUE)
+if existing_keys == 0 and IS_EXCLUSIVE and not METADATA_NAME then
+  return grant(GRANT_ID, ARGV[2])
+end
+
 --#include write_metadata.lua
 
-local GRANT_ID, TTL, WAITED_MICROS, METADATA_NAME = ARGV[1], tonumber(ARGV[2]), tonumber(ARGV[4]), ARGV[8]
-local LIMIT = tonumber(ARGV[6])
+local TTL, WAITED_MICROS, LIMIT = tonumber(ARGV[2]), tonumber(ARGV[4]), tonumber(ARGV[6])
 local WAITS = WAITED_MICROS >= 0
-last_token = math.max(last_token, tonumber(ARGV[3]))
 
 local function grant_to_requester()
   -- Another instance has run the job since the requester found it to be due.
@@ -42,8 +52,7 @@ local function grant_to_requester()
   return token
 end
 
--- The common case: the lock is free and has no waiters.
-local existing_keys = redis.call('EXISTS', LOCK, QUEUE)
+-- Any other request that finds the lock free and without waiters.
 if existing_keys == 0 then
   return LIMIT > 0 and start_group(GRANT_ID, TTL) or grant_to_requester()
 end

@@ -2,7 +2,8 @@
 
 local time = redis.call('TIME')
 local NOW_MICROS = time[1] * 1000000 + time[2]
-local last_token = tonumber(redis.call('GET', FENCE) or 0)
+local fence = redis.call('GET', FENCE)
+local last_token = tonumber(fence or 0)
 
 -- Grants the lock and returns the first of the grant's 64 tokens. Without an id, it starts a group (group.lua).
 --
@@ -13,7 +14,7 @@ local function grant(id, ttl)
   local token = math.max(last_token + 1, NOW_MICROS)
   local holder = id or string.format('shared:%.0f', token)
   redis.call('SET', LOCK, string.format('%s %.0f', holder, token), 'PX', ttl)
-  local fence_ttl = math.max(60000 + 20 * ttl, redis.call('PTTL', FENCE))
+  local fence_ttl = math.max(60000 + 20 * ttl, fence and redis.call('PTTL', FENCE) or 0)
   redis.call('SET', FENCE, string.format('%.0f', token + 63), 'PX', fence_ttl)
   return token
 end

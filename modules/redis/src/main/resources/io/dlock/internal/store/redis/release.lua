@@ -13,13 +13,13 @@
 -- Returns nothing
 
 --#include keys.lua
---#include group_lock.lua
---#include write_metadata.lua
 
 local GRANT_ID, RETENTION, METADATA_NAME = ARGV[1], ARGV[2], ARGV[3]
 local RETAINS = RETENTION ~= '0'
 
 if METADATA_NAME then
+--#include write_metadata.lua
+
   redis.call('ZREM', QUEUE, GRANT_ID) -- the first write, in case Redis is out of memory
   if not has_newer_metadata(METADATA_NAME, ARGV[4]) then
     write_metadata(METADATA_NAME, ARGV[4], ARGV[5], ARGV[6])
@@ -29,14 +29,18 @@ end
 local value = redis.call('GET', LOCK)
 local is_holder = value and string.find(value, GRANT_ID .. ' ', 1, true) == 1
 
--- The common case: the grant or a group holds the lock, which has no waiters.
-if (is_holder or is_group(value)) and not RETAINS and redis.call('EXISTS', QUEUE) == 0 then
-  if is_holder then
-    redis.call('DEL', LOCK)
-  else
-    redis.call('ZREM', MEMBERS, GRANT_ID)
-    expire_with_last_member()
-  end
+-- The common case: the grant holds the lock, which has no waiters.
+if is_holder and not RETAINS and redis.call('EXISTS', QUEUE) == 0 then
+  redis.call('DEL', LOCK)
+  return
+end
+
+--#include group_lock.lua
+
+-- The same for a member of a group.
+if is_group(value) and not RETAINS and redis.call('EXISTS', QUEUE) == 0 then
+  redis.call('ZREM', MEMBERS, GRANT_ID)
+  expire_with_last_member()
   return
 end
 

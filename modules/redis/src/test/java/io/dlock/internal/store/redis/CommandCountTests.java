@@ -53,8 +53,8 @@ class CommandCountTests extends RedisTestSupport {
 		try (CommandRecorder recorder = this.server.record()) {
 			this.locks.obtain(KEY).call(() -> "done");
 			assertThat(requests(recorder)).hasSize(2);
-			assertThat(recorder.commandsInScripts(this.server)).containsExactly("TIME", "GET", "EXISTS", "SET", "PTTL",
-					"SET", "GET", "EXISTS", "DEL");
+			assertThat(recorder.commandsInScripts(this.server)).containsExactly("TIME", "GET", "EXISTS", "SET", "SET",
+					"GET", "EXISTS", "DEL");
 		}
 	}
 
@@ -62,8 +62,8 @@ class CommandCountTests extends RedisTestSupport {
 	void firstPermitDoesNoWorkForWaitersOrOtherMembers() {
 		try (CommandRecorder recorder = this.server.record()) {
 			this.locks.obtainSemaphore(KEY, 2).call(() -> "done");
-			assertThat(recorder.commandsInScripts(this.server)).containsExactly("TIME", "GET", "EXISTS", "SET", "PTTL",
-					"SET", "DEL", "ZADD", "PEXPIREAT", "PEXPIREAT", "GET", "EXISTS", "ZREM", "ZRANGE", "DEL");
+			assertThat(recorder.commandsInScripts(this.server)).containsExactly("TIME", "GET", "EXISTS", "SET", "SET",
+					"DEL", "ZADD", "PEXPIREAT", "PEXPIREAT", "GET", "EXISTS", "ZREM", "ZRANGE", "DEL");
 		}
 	}
 
