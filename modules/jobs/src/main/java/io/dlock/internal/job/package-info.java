@@ -45,7 +45,7 @@
  * it in {@link io.dlock.internal.job.definition.JobDefinition}, which every step above
  * receives. An attribute that affects <em>when</em> the job runs belongs in
  * {@link io.dlock.internal.job.definition.JobPolicy} instead, because the planner sees
- * only the policy.
+ * only the policy. The tests create their policies in {@code TestPolicies}.
  * <li>Apply it in the step that it affects. To show it to operators, add it to
  * {@link io.dlock.internal.job.operations.JobReport} and to {@code JobDescriptor} in the
  * Actuator module.

@@ -27,26 +27,26 @@ class JobPolicyTests {
 
 	@Test
 	void parseWhenNothingIsSetNeitherRetriesNorCatchesUp() {
-		assertThat(parse(Map.of())).isEqualTo(new JobPolicy(0, null, MisfirePolicy.SKIP));
+		assertThat(parse(Map.of())).isEqualTo(TestPolicies.defaults());
 	}
 
 	@Test
 	void parseKeepsRetriesAndMisfireIndependent() {
-		assertThat(parse(Map.of("maxRetries", 3))).isEqualTo(new JobPolicy(3, null, MisfirePolicy.SKIP));
+		assertThat(parse(Map.of("maxRetries", 3))).isEqualTo(TestPolicies.retrying(3));
 		assertThat(parse(Map.of("misfire", MisfirePolicy.RUN_ONCE)))
-			.isEqualTo(new JobPolicy(0, null, MisfirePolicy.RUN_ONCE));
+			.isEqualTo(TestPolicies.of(0, MisfirePolicy.RUN_ONCE));
 	}
 
 	@Test
 	void parseResolvesPlaceholders() {
 		assertThat(parse(Map.of("maxRetries", 1, "maxRetriesString", "${retries}", "retryDelay", "${delay}")))
-			.isEqualTo(new JobPolicy(5, Duration.ofMinutes(2), MisfirePolicy.SKIP));
+			.isEqualTo(TestPolicies.retrying(5, Duration.ofMinutes(2)));
 	}
 
 	@Test
 	void parseWhenPlaceholdersAreEmptyUsesDefaults() {
 		assertThat(parse(Map.of("maxRetries", 1, "maxRetriesString", "${missing:}", "retryDelay", "${missing:}")))
-			.isEqualTo(new JobPolicy(1, null, MisfirePolicy.SKIP));
+			.isEqualTo(TestPolicies.retrying(1));
 	}
 
 	@Test

@@ -8,6 +8,7 @@ import java.util.List;
 
 import io.dlock.annotation.MisfirePolicy;
 import io.dlock.internal.job.definition.JobPolicy;
+import io.dlock.internal.job.definition.TestPolicies;
 import io.dlock.internal.job.scheduling.Schedule;
 import io.dlock.internal.job.scheduling.TestTasks;
 import org.jspecify.annotations.Nullable;
@@ -29,7 +30,7 @@ class ExecutionPlannerTests {
 
 	private static final Duration HOUR = Duration.ofHours(1);
 
-	private static final JobPolicy RETRY_AND_CATCH_UP = new JobPolicy(3, null, MisfirePolicy.RUN_ONCE);
+	private static final JobPolicy RETRY_AND_CATCH_UP = TestPolicies.of(3, MisfirePolicy.RUN_ONCE);
 
 	/**
 	 * The columns are the history, the type of schedule, the start of the instance, the
@@ -97,8 +98,7 @@ class ExecutionPlannerTests {
 	void nextFollowsHistoryAndSchedule(String name, @Nullable String executions, String schedule, String since,
 			String now, String next, String nextWithRetries) {
 		JobHistory history = history(executions);
-		assertThat(next(history, schedule, new JobPolicy(0, null, MisfirePolicy.SKIP), JobPause.NONE, since, now))
-			.isEqualTo(next);
+		assertThat(next(history, schedule, TestPolicies.defaults(), JobPause.NONE, since, now)).isEqualTo(next);
 		assertThat(next(history, schedule, RETRY_AND_CATCH_UP, JobPause.NONE, since, now)).isEqualTo(nextWithRetries);
 	}
 
@@ -120,9 +120,8 @@ class ExecutionPlannerTests {
 					""")
 	void nextAppliesRetryAndMisfirePoliciesIndependently(String name, String executions, String schedule, String since,
 			String now, String neither, String retries, String runOnce, String both) {
-		List<JobPolicy> policies = List.of(new JobPolicy(0, null, MisfirePolicy.SKIP),
-				new JobPolicy(3, null, MisfirePolicy.SKIP), new JobPolicy(0, null, MisfirePolicy.RUN_ONCE),
-				RETRY_AND_CATCH_UP);
+		List<JobPolicy> policies = List.of(TestPolicies.defaults(), TestPolicies.retrying(3),
+				TestPolicies.of(0, MisfirePolicy.RUN_ONCE), RETRY_AND_CATCH_UP);
 		assertThat(policies).map((policy) -> next(history(executions), schedule, policy, JobPause.NONE, since, now))
 			.containsExactly(neither, retries, runOnce, both);
 	}
@@ -136,13 +135,13 @@ class ExecutionPlannerTests {
 			not applied to an interruption      | INTERRUPTED 1 12:00 12:00 12:01 | PT20M | run 12:00
 			""")
 	void nextWhenRetryDelayIsSetUsesFixedDelay(String name, String executions, Duration delay, String expected) {
-		JobPolicy policy = new JobPolicy(3, delay, MisfirePolicy.SKIP);
+		JobPolicy policy = TestPolicies.retrying(3, delay);
 		assertThat(next(history(executions), "cron", policy, JobPause.NONE, "11:30", "12:01")).isEqualTo(expected);
 	}
 
 	@Test
 	void nextWhenExecutionCrashedMeasuresRetryDelayFromDetection() {
-		JobPolicy policy = new JobPolicy(3, Duration.ofMinutes(5), MisfirePolicy.SKIP);
+		JobPolicy policy = TestPolicies.retrying(3, Duration.ofMinutes(5));
 		ExecutionPlan next = new ExecutionPlanner(schedule("cron"), policy, JobPause.NONE)
 			.next(history("FAILED 1 12:00 12:00 ?"), time("11:30"), time("12:31"), time("12:30"));
 		assertThat(next.dueAt()).isEqualTo(time("12:35"));
@@ -174,8 +173,7 @@ class ExecutionPlannerTests {
 		JobHistory history = history(executions);
 		JobPause pause = new JobPause(false, time(resumed), "ann");
 		String instanceStart = now.equals("17:10") ? "17:05" : "11:30";
-		assertThat(next(history, schedule, new JobPolicy(0, null, MisfirePolicy.SKIP), pause, instanceStart, now))
-			.isEqualTo(next);
+		assertThat(next(history, schedule, TestPolicies.defaults(), pause, instanceStart, now)).isEqualTo(next);
 		assertThat(next(history, schedule, RETRY_AND_CATCH_UP, pause, instanceStart, now)).isEqualTo(nextWithRetries);
 		JobPause paused = new JobPause(true, time(resumed), "ann");
 		assertThat(new ExecutionPlanner(schedule(schedule), RETRY_AND_CATCH_UP, paused).next(history,

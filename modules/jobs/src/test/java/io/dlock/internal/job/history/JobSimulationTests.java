@@ -5,6 +5,7 @@ import java.util.stream.LongStream;
 
 import io.dlock.annotation.MisfirePolicy;
 import io.dlock.internal.job.definition.JobPolicy;
+import io.dlock.internal.job.definition.TestPolicies;
 import io.dlock.internal.job.history.JobSimulation.Bug;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -26,7 +27,7 @@ class JobSimulationTests {
 	@CsvSource({ "0, SKIP, 20, false", "3, RUN_ONCE, 20, false", "0, SKIP, 800, false", "3, RUN_ONCE, 800, false",
 			"0, SKIP, 20, true", "3, RUN_ONCE, 20, true", "0, RUN_ONCE, 20, false", "3, SKIP, 20, false" })
 	void guaranteesHoldInRandomSimulations(int maxRetries, MisfirePolicy misfire, int clockSkew, boolean chaotic) {
-		JobPolicy policy = new JobPolicy(maxRetries, null, misfire);
+		JobPolicy policy = TestPolicies.of(maxRetries, misfire);
 		int starts = 0;
 		for (long seed = 0; seed < SIMULATIONS; seed++) {
 			JobSimulation simulation = new JobSimulation(Bug.NONE, chaotic, policy, clockSkew, seed);
@@ -45,7 +46,7 @@ class JobSimulationTests {
 	}
 
 	private static List<String> logOf(long seed, boolean chaotic) {
-		JobPolicy policy = new JobPolicy(3, null, MisfirePolicy.RUN_ONCE);
+		JobPolicy policy = TestPolicies.of(3, MisfirePolicy.RUN_ONCE);
 		JobSimulation simulation = new JobSimulation(Bug.NONE, chaotic, policy, 20, seed);
 		simulation.run();
 		return simulation.log;
@@ -56,8 +57,7 @@ class JobSimulationTests {
 	@Tag("slow")
 	void simulationDetectsInjectedBug(Bug bug) {
 		assertThat(LongStream.range(0, 100)
-			.mapToObj((seed) -> new JobSimulation(bug, false, new JobPolicy(0, null, MisfirePolicy.SKIP), 20, seed)
-				.run()))
+			.mapToObj((seed) -> new JobSimulation(bug, false, TestPolicies.defaults(), 20, seed).run()))
 			.anyMatch((violations) -> !violations.isEmpty());
 	}
 

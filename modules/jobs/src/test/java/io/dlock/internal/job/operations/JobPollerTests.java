@@ -4,8 +4,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 
-import io.dlock.annotation.MisfirePolicy;
-import io.dlock.internal.job.definition.JobPolicy;
+import io.dlock.internal.job.definition.TestPolicies;
 import io.dlock.internal.job.history.ExecutionRecord;
 import io.dlock.internal.job.history.ExecutionRecord.State;
 import io.dlock.internal.job.history.JobPause;
@@ -131,9 +130,9 @@ class JobPollerTests {
 	private void poll(int maxRetries, @Nullable Instant overdueSince, ExecutionRecord @Nullable ... executions) {
 		boolean retryPending = executions != null
 				&& TestHistories.nextAttempt(List.of(executions), maxRetries, this.pause) > 0;
-		JobReport job = new JobReport("invoices", "invoices", "every PT24H",
-				new JobPolicy(maxRetries, null, MisfirePolicy.SKIP), retryPending, null, overdueSince, NIGHT,
-				this.pause, (executions != null) ? List.of(executions) : null, null);
+		JobReport job = new JobReport("invoices", "invoices", "every PT24H", TestPolicies.retrying(maxRetries),
+				retryPending, null, overdueSince, NIGHT, this.pause, (executions != null) ? List.of(executions) : null,
+				null);
 		given(this.operations.poll()).willReturn(List.of(job));
 		this.poller.poll();
 	}

@@ -3,10 +3,9 @@ package io.dlock.internal.job.operations;
 import java.time.Instant;
 import java.util.List;
 
-import io.dlock.annotation.MisfirePolicy;
 import io.dlock.internal.job.definition.JobCatalog;
 import io.dlock.internal.job.definition.JobDefinition;
-import io.dlock.internal.job.definition.JobPolicy;
+import io.dlock.internal.job.definition.TestPolicies;
 import io.dlock.internal.job.execution.ExecutionClaimer;
 import io.dlock.internal.job.history.JobPause;
 
@@ -25,7 +24,7 @@ public final class TestOperations {
 		JobCatalog jobs = mock();
 		given(jobs.all()).willReturn(List.of(job));
 		return new JobOperations(jobs, claimer, mock()).markOverdueLogged(new JobReport(job.name(), job.key(), null,
-				new JobPolicy(0, null, MisfirePolicy.SKIP), false, null, since, null, JobPause.NONE, null, null));
+				TestPolicies.defaults(), false, null, since, null, JobPause.NONE, null, null));
 	}
 
 }
