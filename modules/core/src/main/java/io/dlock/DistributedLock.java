@@ -248,6 +248,10 @@ public interface DistributedLock extends Lock {
 	 *     future.thenAccept(Lease::releaseAsync);
 	 * }
 	 * </pre>
+	 * <p>
+	 * To limit the wait, use {@link #tryAcquireAsync(Duration)}. Cancelling a dependent
+	 * stage, or applying {@code orTimeout} to one, does not end the wait. It only skips
+	 * that stage, so a lease that the stage would have closed stays held.
 	 * @return a future that completes with the lease, or exceptionally with a
 	 * {@link LockException}
 	 */
@@ -316,8 +320,8 @@ public interface DistributedLock extends Lock {
 	 * @throws LockTimeoutException if the timeout elapsed, in which case the callback has
 	 * not run
 	 * @throws LockLostException if the lock was lost before the callback returned
-	 * @throws LockInterruptedException if the thread is interrupted before or while
-	 * waiting
+	 * @throws LockInterruptedException if the timeout is positive and the thread is
+	 * interrupted before or while waiting
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -332,8 +336,8 @@ public interface DistributedLock extends Lock {
 	 * @throws LockTimeoutException if the timeout elapsed, in which case the callback has
 	 * not run
 	 * @throws LockLostException if the lock was lost before the callback returned
-	 * @throws LockInterruptedException if the thread is interrupted before or while
-	 * waiting
+	 * @throws LockInterruptedException if the timeout is positive and the thread is
+	 * interrupted before or while waiting
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -369,8 +373,8 @@ public interface DistributedLock extends Lock {
 	 * @throws E if the callback fails
 	 * @throws NullPointerException if the callback has run and returned {@code null}
 	 * @throws LockLostException if the lock was lost before the callback returned
-	 * @throws LockInterruptedException if the thread is interrupted before or while
-	 * waiting
+	 * @throws LockInterruptedException if the timeout is positive and the thread is
+	 * interrupted before or while waiting
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -399,8 +403,8 @@ public interface DistributedLock extends Lock {
 	 * @return {@code true} if the callback ran, {@code false} if the timeout elapsed
 	 * @throws E if the callback fails
 	 * @throws LockLostException if the lock was lost before the callback returned
-	 * @throws LockInterruptedException if the thread is interrupted before or while
-	 * waiting
+	 * @throws LockInterruptedException if the timeout is positive and the thread is
+	 * interrupted before or while waiting
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */

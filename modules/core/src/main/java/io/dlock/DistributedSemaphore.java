@@ -95,8 +95,8 @@ public interface DistributedSemaphore {
 
 	/**
 	 * Non-blocking variant of {@link #acquire()}. The future completes on one of dlock's
-	 * event threads, where dependent stages may block. The wait can be cancelled as
-	 * described for {@link DistributedLock#acquireAsync()}.
+	 * event threads, where dependent stages may block. The wait can be cancelled or
+	 * limited as described for {@link DistributedLock#acquireAsync()}.
 	 * @return a future that completes with the permit, or exceptionally with a
 	 * {@link LockException}
 	 */
@@ -167,8 +167,8 @@ public interface DistributedSemaphore {
 	 * not run
 	 * @throws LockLostException if the callback was stopped by {@code maxHold}, a
 	 * force-release or a shutdown
-	 * @throws LockInterruptedException if the thread is interrupted before or while
-	 * waiting
+	 * @throws LockInterruptedException if the timeout is positive and the thread is
+	 * interrupted before or while waiting
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -184,8 +184,8 @@ public interface DistributedSemaphore {
 	 * not run
 	 * @throws LockLostException if the callback was stopped by {@code maxHold}, a
 	 * force-release or a shutdown
-	 * @throws LockInterruptedException if the thread is interrupted before or while
-	 * waiting
+	 * @throws LockInterruptedException if the timeout is positive and the thread is
+	 * interrupted before or while waiting
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -223,8 +223,8 @@ public interface DistributedSemaphore {
 	 * @throws NullPointerException if the callback has run and returned {@code null}
 	 * @throws LockLostException if the callback was stopped by {@code maxHold}, a
 	 * force-release or a shutdown
-	 * @throws LockInterruptedException if the thread is interrupted before or while
-	 * waiting
+	 * @throws LockInterruptedException if the timeout is positive and the thread is
+	 * interrupted before or while waiting
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
@@ -255,8 +255,8 @@ public interface DistributedSemaphore {
 	 * @throws E if the callback fails
 	 * @throws LockLostException if the callback was stopped by {@code maxHold}, a
 	 * force-release or a shutdown
-	 * @throws LockInterruptedException if the thread is interrupted before or while
-	 * waiting
+	 * @throws LockInterruptedException if the timeout is positive and the thread is
+	 * interrupted before or while waiting
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */

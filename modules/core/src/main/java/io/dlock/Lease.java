@@ -116,8 +116,10 @@ public interface Lease extends AutoCloseable {
 	/**
 	 * Reports that this lease's fencing token is stale, because a resource has seen a
 	 * greater one and rejected it. The lease is lost with {@link LossReason#TAKEN_OVER},
-	 * and later leases of this instance receive tokens that are greater than the reported
-	 * one, unless they join a {@linkplain LockHolder group} that still exists.
+	 * and the next time that this instance finds the lock free and without waiters, it
+	 * receives a token that is greater than the reported one. A lease that is handed over
+	 * by another holder, or that joins an existing {@linkplain LockHolder group}, can
+	 * still have a smaller token.
 	 * @param greaterToken the greater token that the resource has seen, not the token of
 	 * this lease
 	 * @throws IllegalArgumentException if the token is too large to have been issued by

@@ -73,7 +73,10 @@ public interface LeaseGroup extends AutoCloseable {
 	void onLost(Consumer<LossReason> listener);
 
 	/**
-	 * Releases all locks concurrently and waits for the responses of the store.
+	 * Releases all locks concurrently and waits for the responses of the store. Except
+	 * for the first, the releases complete and publish their events on dlock's event
+	 * threads. A backlog of blocking stages on those threads can therefore delay this
+	 * method.
 	 * @see Lease#close()
 	 */
 	@Override
