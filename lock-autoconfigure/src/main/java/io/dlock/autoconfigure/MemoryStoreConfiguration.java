@@ -4,6 +4,7 @@ import java.util.List;
 
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.RegistrySettings;
+import io.dlock.internal.job.execution.ExecutionClaimer;
 import io.dlock.internal.lifecycle.ContextEventDispatcher;
 import io.dlock.internal.lifecycle.RegistryLifecycle;
 import io.dlock.internal.store.LockStore;
@@ -53,9 +54,11 @@ class MemoryStoreConfiguration {
 		@Bean
 		@ConditionalOnMissingBean
 		InMemoryLocks dlockInMemoryLocks(RegistrySettings settings, DlockProperties properties,
-				ContextEventDispatcher events) {
+				ContextEventDispatcher events, ExecutionClaimer claimer) {
 			checkStore(properties);
-			return new InMemoryLocks(settings, List.of(events::dispatch));
+			InMemoryLocks locks = new InMemoryLocks(settings, List.of(events::dispatch));
+			locks.setResetListener(claimer.repository()::reset);
+			return locks;
 		}
 
 		@Bean

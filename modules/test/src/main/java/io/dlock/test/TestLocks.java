@@ -114,8 +114,13 @@ public final class TestLocks implements AutoCloseable {
 
 	/**
 	 * Advances the clock of the locks, and performs the renewals, expirations and
-	 * timeouts that become due. The system clock and Spring's task scheduler are not
-	 * affected.
+	 * timeouts that become due. The system clock and the triggers of Spring's task
+	 * scheduler are not affected.
+	 * <p>
+	 * Scheduled {@link io.dlock.annotation.SingletonJob @SingletonJob} methods also
+	 * follow the clock of the locks, so an execution or a retry that becomes due may
+	 * start in the background a few seconds later. To run a job at a defined point in a
+	 * test, call its method.
 	 * @param duration the amount of time to add
 	 */
 	public void advance(Duration duration) {
@@ -155,7 +160,9 @@ public final class TestLocks implements AutoCloseable {
 
 	/**
 	 * Releases all locks, including those of the simulated instance, discards the job
-	 * history and ends a simulated outage. Existing leases become invalid.
+	 * history, resumes paused jobs and ends a simulated outage. Existing leases become
+	 * invalid. Executions that were due and pending retries are skipped, and a fixed rate
+	 * or delay counts from the reset.
 	 */
 	public void reset() {
 		this.locks.reset();

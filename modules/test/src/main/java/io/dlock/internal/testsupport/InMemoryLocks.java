@@ -33,6 +33,9 @@ public final class InMemoryLocks implements AutoCloseable {
 
 	private final DefaultLockRegistry registry;
 
+	private volatile Consumer<Instant> resetListener = (now) -> {
+	};
+
 	/** Creates and starts a registry with the default settings. */
 	public InMemoryLocks() {
 		this((event) -> {
@@ -107,11 +110,17 @@ public final class InMemoryLocks implements AutoCloseable {
 		this.store.setAvailable(available);
 	}
 
+	/** Sets the listener that receives the store's time when a reset has cleared it. */
+	public void setResetListener(Consumer<Instant> listener) {
+		this.resetListener = listener;
+	}
+
 	/** Discards all locks and job state, and ends a simulated outage. */
 	public void reset() {
 		boolean running = this.registry.isRunning();
 		close();
 		this.store.clear();
+		this.resetListener.accept(this.store.now());
 		if (running) {
 			this.registry.start();
 		}

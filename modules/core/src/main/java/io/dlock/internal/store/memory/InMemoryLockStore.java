@@ -62,6 +62,11 @@ public class InMemoryLockStore implements LockStore {
 		this.storage.clear();
 	}
 
+	/** Returns the time of the store's clock, even if the store is stopped. */
+	public Instant now() {
+		return this.storage.now();
+	}
+
 	@Override
 	public void start(String instanceId, StoreListener listener) {
 		this.storage.listeners.put(instanceId, listener);
@@ -163,7 +168,7 @@ public class InMemoryLockStore implements LockStore {
 			this.originNanos = nanoClock.getAsLong();
 		}
 
-		private Instant now() {
+		synchronized Instant now() {
 			return this.origin.plusNanos(this.nanoClock.getAsLong() - this.originNanos);
 		}
 

@@ -165,6 +165,12 @@ public record JobHistory(long writerToken, List<ExecutionRecord> executions) {
 		return new JobHistory(this.writerToken, result);
 	}
 
+	/** Returns this history without the executions that started before a time. */
+	JobHistory since(Instant time) {
+		return new JobHistory(this.writerToken,
+				this.executions.stream().filter((execution) -> !execution.startedAt().isBefore(time)).toList());
+	}
+
 	private JobHistory withoutLatest() {
 		return new JobHistory(this.writerToken, this.executions.subList(1, this.executions.size()));
 	}

@@ -53,6 +53,9 @@ public final class JobStateRepository {
 	/** How many scheduled times were skipped during local executions, by job name. */
 	private final Map<String, Integer> skippedCounts = new ConcurrentHashMap<>();
 
+	/** The latest {@link #reset}, as a resumption of all jobs. */
+	private volatile JobPause lastReset = JobPause.NONE;
+
 	public JobStateRepository(Supplier<InternalRegistry> registry) {
 		this.registry = registry;
 	}
@@ -65,6 +68,18 @@ public final class JobStateRepository {
 		String key = job.key();
 		Assert.notNull(key, () -> "The key of job '" + job.name() + "' cannot be computed");
 		return key;
+	}
+
+	/**
+	 * Discards the state of all jobs after a test has cleared the store. Earlier
+	 * executions are ignored rather than removed, because one that is still running would
+	 * record itself again. The reset counts as a resumption, so that their scheduled
+	 * times do not appear to have been missed.
+	 * @param now the current time of the store
+	 */
+	public void reset(Instant now) {
+		this.lastReset = new JobPause(false, now, "a test");
+		this.pauses.clear();
 	}
 
 	/** Reads the current state of a job, and restores whatever the store has lost. */
@@ -94,7 +109,9 @@ public final class JobStateRepository {
 		this.lastLogged.merge(job.id(), stored.loggedAt().toEpochMilli(), Math::max);
 		String instanceId = registry().instanceId();
 		JobHistory history = Objects.requireNonNull(this.histories.compute(job.id(),
-				(id, cached) -> stored.history().reconcile(holderToken, instanceId, cached)));
+				(id, cached) -> stored.history()
+					.reconcile(holderToken, instanceId, cached)
+					.since(this.lastReset.changedAt())));
 		JobHistory reported = stored.lateOutcomes();
 		JobHistory lateOutcomes = new JobHistory(reported.writerToken() + 1,
 				outcomes(job).lateOutcomes(history, reported.executions()));
@@ -103,7 +120,8 @@ public final class JobStateRepository {
 
 	private JobPause mergePause(JobDefinition job, JobPause stored) {
 		JobPause cached = cachedPause(job);
-		JobPause latest = Objects.requireNonNull(this.pauses.merge(job.id(), stored, JobPause::latest));
+		JobPause latest = Objects
+			.requireNonNull(this.pauses.merge(job.id(), stored.latest(this.lastReset), JobPause::latest));
 		if (latest.active() != cached.active()) {
 			logger.info("{} was {} at {}", job, latest.format(), latest.changedAt());
 		}
