@@ -852,7 +852,7 @@ function confirmForceRelease(key) {
 	const successor = lock.waiters.length > 0 ? ` ${instanceName(lock.waiters[0])} is next in the queue.` : '';
 	const effect = lock.sharedHolders
 		? 'The leases of all holders are revoked. The lock becomes available when all of them are released or have expired.'
-		: `The lease of ${instanceName(lock.instanceId)} is revoked. The lock becomes available when the holder releases it or the lease expires.`;
+		: `The lock was last seen held by ${instanceName(lock.instanceId)}. The current lease is revoked, even if the holder has changed since. The lock becomes available when the holder releases it or the lease expires.`;
 	confirmAction({
 		title: `Force-release ${key}?`,
 		explanation: effect + successor,

@@ -145,6 +145,7 @@ class DashboardBrowserTests {
 		CompletableFuture<Lease> waiting = locks.obtain("invoices").acquireAsync();
 		click("button[aria-label='Force release invoices']");
 		screenshot("force-release", 1280, 800);
+		assertThat(text("#confirmation-text").get(0)).contains("even if the holder has changed");
 		assertThat(waiting).isNotDone();
 		confirm();
 		Lease next = Timing.await(waiting);
