@@ -4,6 +4,7 @@
 		xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
 	<modelVersion>4.0.0</modelVersion>
 
+	<!-- In a copy, replace the parent and the properties as README.md describes. -->
 	<parent>
 		<groupId>io.dlock</groupId>
 		<artifactId>dlock</artifactId>
@@ -11,71 +12,48 @@
 	</parent>
 	<artifactId>sample-app</artifactId>
 	<name>dlock sample</name>
-	<description>Sample application, and a demo that runs three instances of it</description>
+	<description>An invoicing application that can run on any number of instances</description>
 
 	<properties>
-		<module.name>io.dlock.sample</module.name>
+		<dlock.version>${project.version}</dlock.version>
+
+		<!-- Only for dlock's own build. -->
 		<maven.deploy.skip>true</maven.deploy.skip>
 		<maven.source.skip>true</maven.source.skip>
 		<maven.javadoc.skip>true</maven.javadoc.skip>
 		<spring-boot.run.skip>false</spring-boot.run.skip>
-		<spring-boot.run.main-class>io.dlock.sample.demo.DemoLauncher</spring-boot.run.main-class>
-		<test.forks>2</test.forks>
+		<test.forks>1</test.forks>
 	</properties>
 
 	<dependencies>
-		<!-- An application needs only one starter. The demo has both so that it can fall back from Redis to H2. -->
-		<dependency>
-			<groupId>io.dlock</groupId>
-			<artifactId>dlock-spring-boot-starter-jdbc</artifactId>
-			<version>${project.version}</version>
-		</dependency>
 		<dependency>
 			<groupId>io.dlock</groupId>
 			<artifactId>dlock-spring-boot-starter</artifactId>
-			<version>${project.version}</version>
+			<version>${dlock.version}</version>
+		</dependency>
+		<dependency>
+			<groupId>org.springframework.boot</groupId>
+			<artifactId>spring-boot-starter-jdbc</artifactId>
 		</dependency>
 		<dependency>
 			<groupId>org.springframework.boot</groupId>
 			<artifactId>spring-boot-starter-webmvc</artifactId>
 		</dependency>
 		<dependency>
-			<groupId>org.springframework.boot</groupId>
-			<artifactId>spring-boot-starter-actuator</artifactId>
-		</dependency>
-		<dependency>
 			<groupId>com.h2database</groupId>
 			<artifactId>h2</artifactId>
+			<scope>runtime</scope>
 		</dependency>
 
 		<dependency>
 			<groupId>io.dlock</groupId>
 			<artifactId>dlock-spring-boot-test</artifactId>
-			<version>${project.version}</version>
+			<version>${dlock.version}</version>
 			<scope>test</scope>
 		</dependency>
 		<dependency>
 			<groupId>org.springframework.boot</groupId>
 			<artifactId>spring-boot-starter-test</artifactId>
-			<scope>test</scope>
-		</dependency>
-		<!-- Only for the timeouts of tests, so transitive dependencies are excluded. -->
-		<dependency>
-			<groupId>io.dlock</groupId>
-			<artifactId>dlock-fixtures</artifactId>
-			<version>${project.version}</version>
-			<scope>test</scope>
-			<exclusions>
-				<exclusion>
-					<groupId>*</groupId>
-					<artifactId>*</artifactId>
-				</exclusion>
-			</exclusions>
-		</dependency>
-		<!-- For browser tests in Chromium. -->
-		<dependency>
-			<groupId>org.seleniumhq.selenium</groupId>
-			<artifactId>selenium-chrome-driver</artifactId>
 			<scope>test</scope>
 		</dependency>
 	</dependencies>
@@ -85,38 +63,7 @@
 			<plugin>
 				<groupId>org.springframework.boot</groupId>
 				<artifactId>spring-boot-maven-plugin</artifactId>
-				<configuration>
-					<jvmArguments>${jvm.args}</jvmArguments>
-				</configuration>
 			</plugin>
 		</plugins>
 	</build>
-
-	<profiles>
-		<!-- Starts the demo as soon as it has been compiled. See the profile of the same name in the parent. -->
-		<profile>
-			<id>demo</id>
-			<activation>
-				<property>
-					<name>demo</name>
-				</property>
-			</activation>
-			<build>
-				<plugins>
-					<plugin>
-						<groupId>org.springframework.boot</groupId>
-						<artifactId>spring-boot-maven-plugin</artifactId>
-						<executions>
-							<execution>
-								<phase>compile</phase>
-								<goals>
-									<goal>run</goal>
-								</goals>
-							</execution>
-						</executions>
-					</plugin>
-				</plugins>
-			</build>
-		</profile>
-	</profiles>
 </project>

@@ -16,8 +16,3 @@ CREATE TABLE outbox (
 	token BIGINT,
 	sent_at TIMESTAMP WITH TIME ZONE DEFAULT CURRENT_TIMESTAMP NOT NULL
 );
-
--- Demo only: the state of the switch, and the stale writes that fencing rejected.
-CREATE TABLE demo_switch (enabled BOOLEAN NOT NULL);
-INSERT INTO demo_switch VALUES (TRUE);
-CREATE TABLE demo_rejected (invoice BIGINT NOT NULL, sender VARCHAR(40) NOT NULL);

@@ -19,8 +19,8 @@ import org.springframework.context.event.EventListener;
 import org.springframework.stereotype.Component;
 
 /**
- * Records the recent lock lifecycle events of this instance for the demo page. The class
- * is self-contained, so you can copy it into your own application.
+ * Records the recent lock lifecycle events of this instance, for example for a status
+ * page.
  */
 @Component
 public class LockEventRecorder {

@@ -3,6 +3,7 @@ package io.dlock.sample;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 
 import io.dlock.DistributedSemaphore;
 import io.dlock.LockRegistry;
@@ -40,12 +41,13 @@ class SampleApplicationTests {
 		FutureTask<String> request = new FutureTask<>(() -> parcels.track(7));
 		try (Permit first = carrier.acquire(); Permit second = carrier.acquire()) {
 			new Thread(request).start();
-			await().until(() -> events.getEntries()
-				.stream()
-				.anyMatch((entry) -> entry.key().equals(first.key()) && entry.type().equals("listening")));
+			await().atMost(Duration.ofMinutes(1))
+				.until(() -> events.getEntries()
+					.stream()
+					.anyMatch((entry) -> entry.key().equals(first.key()) && entry.type().equals("listening")));
 			assertThat(request).isNotDone();
 			second.releaseAsync().join();
-			assertThat(request.get()).contains("Parcel 7");
+			assertThat(request.get(1, TimeUnit.MINUTES)).contains("Parcel 7");
 		}
 	}
 

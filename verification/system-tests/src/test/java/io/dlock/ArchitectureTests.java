@@ -454,7 +454,7 @@ class ArchitectureTests {
 	void noFormatStringDependsOnDefaultLocale() throws IOException {
 		Pattern localized = Pattern.compile("%(\\d+\\$)?[-#+,(<\\d.]*[defgtA-Z]");
 		List<Path> projects = new ArrayList<>();
-		Stream.of("lock-autoconfigure", "sample-app").map(ProjectFiles::resolve).forEach(projects::add);
+		Stream.of("lock-autoconfigure", "sample-app", "demo").map(ProjectFiles::resolve).forEach(projects::add);
 		try (Stream<Path> modules = Files.list(ProjectFiles.resolve("modules"))) {
 			modules.filter((module) -> Files.exists(module.resolve("src/main/java"))).forEach(projects::add);
 		}

@@ -41,7 +41,7 @@ final class Documentation {
 		try (Stream<Path> docs = Files.walk(ROOT.resolve("docs"))) {
 			Stream<Path> others = Stream
 				.of("README.md", "CONTRIBUTING.md", "verification/benchmarks/README.md", "verification/model/README.md",
-						"verification/races/README.md", "sample-app/README.md")
+						"verification/races/README.md", "sample-app/README.md", "demo/README.md")
 				.map(ROOT::resolve);
 			return Stream.concat(others, docs.sorted()).filter((page) -> page.toString().endsWith(".md")).toList();
 		}

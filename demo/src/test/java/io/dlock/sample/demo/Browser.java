@@ -1,4 +1,4 @@
-package io.dlock.sample;
+package io.dlock.sample.demo;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -14,7 +14,7 @@ import org.openqa.selenium.chrome.ChromeOptions;
 /**
  * Headless Chromium. Tests that use it are skipped if it is not installed.
  */
-public final class Browser {
+final class Browser {
 
 	private Browser() {
 	}
@@ -24,7 +24,7 @@ public final class Browser {
 	 * @param options additional command-line options, such as
 	 * {@code --window-size=400,800}
 	 */
-	public static ChromeDriver start(String... options) {
+	static ChromeDriver start(String... options) {
 		// Without an explicit path, Selenium tries to download a driver.
 		System.setProperty("webdriver.chrome.driver", Programs.find("chromedriver").toString());
 		ChromeOptions chrome = new ChromeOptions();
@@ -35,21 +35,21 @@ public final class Browser {
 	}
 
 	/** Sets the viewport size in CSS pixels, with a device pixel ratio of 2. */
-	public static void setSize(ChromeDriver browser, int width, int height) {
+	static void setSize(ChromeDriver browser, int width, int height) {
 		browser.executeCdpCommand("Emulation.setDeviceMetricsOverride",
 				Map.of("width", width, "height", height, "deviceScaleFactor", 2, "mobile", false));
 		browser.executeCdpCommand("Emulation.setScrollbarsHidden", Map.of("hidden", true));
 	}
 
 	/** Selects the {@code light} or {@code dark} color scheme and disables animations. */
-	public static void setColorScheme(ChromeDriver browser, String scheme) {
+	static void setColorScheme(ChromeDriver browser, String scheme) {
 		browser.executeCdpCommand("Emulation.setEmulatedMedia",
 				Map.of("features", List.of(Map.of("name", "prefers-color-scheme", "value", scheme),
 						Map.of("name", "prefers-reduced-motion", "value", "reduce"))));
 	}
 
 	/** Saves a screenshot in {@code target/screenshots}. */
-	public static void screenshot(TakesScreenshot browser, String name) throws IOException {
+	static void screenshot(TakesScreenshot browser, String name) throws IOException {
 		Path directory = Files.createDirectories(Path.of("target", "screenshots"));
 		Files.write(directory.resolve(name + ".png"), browser.getScreenshotAs(OutputType.BYTES));
 	}

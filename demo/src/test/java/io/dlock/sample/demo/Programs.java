@@ -1,4 +1,4 @@
-package io.dlock.sample;
+package io.dlock.sample.demo;
 
 import java.io.File;
 import java.nio.file.Files;
@@ -6,20 +6,18 @@ import java.nio.file.Path;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-import io.dlock.sample.demo.CondaInstaller;
-
 import static org.junit.jupiter.api.Assumptions.abort;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 /**
  * Locates executables on the {@code PATH} and skips the current test if one is missing.
  */
-public final class Programs {
+final class Programs {
 
 	private Programs() {
 	}
 
-	public static Path redisServer() {
+	static Path redisServer() {
 		String reason = "Requires a local Redis: install redis-server or valkey-server 7.0+";
 		assumeTrue(System.getProperty("dlock.test.servers", "auto").equals("auto"), reason);
 		return firstOnPath("redis-server", "valkey-server").or(Programs::redisFromCondaForge)

@@ -1,4 +1,4 @@
-package io.dlock.sample;
+package io.dlock.sample.demo;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;

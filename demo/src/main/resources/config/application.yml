@@ -1,13 +1,17 @@
-# Settings for the demo page and its console. An application needs none of them.
+# Spring Boot applies this file on top of the sample's application.yml, because it is in the config directory.
 spring:
   main:
     banner-mode: "off"
     log-startup-info: false
+  sql:
+    init:
+      schema-locations: classpath:schema.sql, classpath:demo-schema.sql # for tests, which have no launcher
 
 server:
   address: localhost          # the demo page can kill the application without authentication
 
 dlock:
+  store: redis                # needed because the demo has both starters
   instance-id: instance-1     # the launcher numbers the instances
 
 management:
@@ -26,3 +30,10 @@ logging:
     io.dlock.internal.job.execution.ExecutionLogger: warn # otherwise every execution of the invoice job is logged
   pattern:
     console: "%d{HH:mm:ss} ${dlock.instance-id}: %m%n%wEx"
+
+---
+# Without Redis, stores the locks in the application's database.
+spring.config.activate.on-profile: "!sentinel"
+dlock:
+  store: jdbc
+  ttl: 5s                     # a faster takeover after a crash, but too short to outlast a Redis failover

@@ -70,6 +70,7 @@ public final class DemoLauncher {
 		Server server = Server.createTcpServer("-tcpPort", "0", "-tcpDaemon", "-ifNotExists").start();
 		String url = "jdbc:h2:tcp://127.0.0.1:%s/mem:demo;DB_CLOSE_DELAY=-1".formatted(server.getPort());
 		RunScript.execute(url, "sa", "", "classpath:schema.sql", StandardCharsets.UTF_8, false);
+		RunScript.execute(url, "sa", "", "classpath:demo-schema.sql", StandardCharsets.UTF_8, false);
 		return List.of("--spring.datasource.url=" + url, "--spring.datasource.username=sa");
 	}
 

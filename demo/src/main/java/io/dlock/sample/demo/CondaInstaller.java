@@ -6,9 +6,9 @@ import java.nio.file.Path;
 
 /**
  * Obtains Redis from conda-forge. The demo shares the installation with the tests, and
- * runs their installer from its source file so that the sample does not depend on them.
+ * runs their installer from its source file so that it does not depend on them.
  */
-public final class CondaInstaller {
+final class CondaInstaller {
 
 	static final String SOURCE_FILE = "verification/fixtures/src/main/java/io/dlock/testing/CondaRedis.java";
 
@@ -16,7 +16,7 @@ public final class CondaInstaller {
 	}
 
 	/** Returns the path of the server's executable, installing it first if necessary. */
-	public static String obtainServer() throws UnavailableException, IOException, InterruptedException {
+	static String obtainServer() throws UnavailableException, IOException, InterruptedException {
 		Path checkout = findCheckout();
 		try (ProcessSupervisor supervisor = new ProcessSupervisor()) {
 			Process installer = supervisor.start(() -> new ProcessBuilder(DemoLauncher.JAVA, "-XX:TieredStopAtLevel=1",
