@@ -6,6 +6,7 @@ import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
 
 import org.springframework.context.event.EventListener;
+import org.springframework.core.annotation.Order;
 import org.springframework.stereotype.Component;
 
 /**
@@ -28,8 +29,9 @@ class LeaderListener {
 
 	/**
 	 * Unless the lock was lost, the next leader starts only after this method returns. It
-	 * must be idempotent, because it can be invoked twice.
+	 * must be idempotent, because it can be invoked more than once.
 	 */
+	@Order(0) // Before other listeners, which may block during an outage.
 	@EventListener(classes = { LockReleasedEvent.class, LockLostEvent.class }, condition = "#event.key == 'imports'")
 	void stop(LockEvent event) {
 		this.importer.stop();

@@ -78,10 +78,14 @@ public final class LockLostEvent extends LockEvent {
 	}
 
 	/**
-	 * Returns whether this is the second event for the same loss. If a lock is lost while
-	 * its {@link LockAcquiredEvent} is still being handled, the loss is published
-	 * immediately and again after those listeners have returned, so that work that they
-	 * started late is also stopped.
+	 * Returns whether this event repeats an earlier one for the same loss. If a lock is
+	 * lost while its {@link LockAcquiredEvent} is still being handled, the loss is
+	 * published immediately and again after those listeners have returned, so that work
+	 * that they started late is also stopped.
+	 * <p>
+	 * A leader's loss is also redelivered if a listener throws an exception. The
+	 * listeners after that one receive only the redelivery, so a listener that stops work
+	 * must not ignore it.
 	 * @return {@code true} if the loss has already been published
 	 */
 	public boolean isRedelivered() {

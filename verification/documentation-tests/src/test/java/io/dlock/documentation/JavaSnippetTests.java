@@ -202,7 +202,8 @@ class JavaSnippetTests {
 	}
 
 	private void write(Snippet snippet) {
-		String text = snippet.text();
+		// The shop's Order class would hide an import of the annotation.
+		String text = snippet.text().replace("@Order(", "@org.springframework.core.annotation.Order(");
 		String name = snippet.location().replaceAll("\\W", "_");
 		String source = switch (snippet.marker()) {
 			case "java: file" -> text;

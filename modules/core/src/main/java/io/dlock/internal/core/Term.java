@@ -144,10 +144,8 @@ final class Term {
 		LockEvent event = (cause == EndCause.LOSS) ? this.lease.lostEvent(redelivered)
 				: this.lease.releasedEvent(redelivered);
 		if (!publish(event)) {
-			logger.error(
-					"The leader's work for '{}' may still be running, because a stop listener threw an exception"
-							+ " and any remaining listeners were skipped. Handle the exception in the listener",
-					this.lease.key());
+			logger.error("A listener failed at the end of the leader's term for '{}'. If it is the one that stops the"
+					+ " work, the work may still be running. Handle the exception in the listener", this.lease.key());
 		}
 	}
 

@@ -1,0 +1,89 @@
+package io.dlock.internal.lifecycle;
+
+import java.util.List;
+
+import io.dlock.LockKind;
+import io.dlock.LockRegistry;
+import io.dlock.event.LockEvent;
+import io.dlock.event.LockLostEvent;
+import io.dlock.event.LockReleasedEvent;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationListener;
+import org.springframework.context.event.SimpleApplicationEventMulticaster;
+import org.springframework.context.support.AbstractApplicationContext;
+
+/**
+ * Delivers the end of a leader's term again after one of its listeners has failed. Spring
+ * skips the remaining listeners in that case, which may include the one that stops the
+ * leader's work. Spring does not reveal which ones it has skipped, so every listener
+ * receives the redelivery.
+ */
+final class StopEventRedelivery {
+
+	private final LockEvent event;
+
+	/** The failure of the first delivery, which collects the later ones. */
+	private final Throwable failure;
+
+	private StopEventRedelivery(LockEvent event, Throwable failure) {
+		this.event = event;
+		this.failure = failure;
+	}
+
+	/** Redelivers an event in a context and its ancestors, if it ends a term. */
+	static void afterFailure(LockEvent event, Throwable failure, ApplicationContext context) {
+		LockEvent redelivered = (event.getKind() == LockKind.LEADERSHIP) ? markRedelivered(event) : null;
+		if (redelivered == null) {
+			return;
+		}
+		StopEventRedelivery redelivery = new StopEventRedelivery(redelivered, failure);
+		redelivery.onFailure(failure);
+		for (Object next = context; next instanceof AbstractApplicationContext current; next = current.getParent()) {
+			redelivery.publishIn(current);
+		}
+	}
+
+	private static @Nullable LockEvent markRedelivered(LockEvent event) {
+		LockRegistry source = (LockRegistry) event.getSource();
+		if (event instanceof LockLostEvent lost) {
+			return new LockLostEvent(source, lost.getKey(), lost.getKind(), lost.getFencingToken(), lost.getReason(),
+					lost.getLostAt(), true);
+		}
+		if (event instanceof LockReleasedEvent released) {
+			return new LockReleasedEvent(source, released.getKey(), released.getKind(), released.getFencingToken(),
+					released.getHoldTime(), true);
+		}
+		return null;
+	}
+
+	/** Unlike the context's own multicaster, continues after a listener has failed. */
+	private void publishIn(AbstractApplicationContext context) {
+		SimpleApplicationEventMulticaster multicaster = new SimpleApplicationEventMulticaster();
+		multicaster.setErrorHandler(this::onFailure);
+		List.copyOf(context.getApplicationListeners()).forEach(multicaster::addApplicationListener);
+		try {
+			// Lazy and scoped listeners are known only by their bean names.
+			multicaster.setBeanFactory(context.getBeanFactory());
+			for (String name : context.getBeanNamesForType(ApplicationListener.class, true, false)) {
+				multicaster.addApplicationListenerBean(name);
+			}
+			multicaster.multicastEvent(this.event);
+		}
+		catch (RuntimeException ex) {
+			// One of those beans could not be created, so no listener has been invoked.
+			onFailure(ex);
+			multicaster.removeApplicationListenerBeans((name) -> true);
+			multicaster.multicastEvent(this.event);
+		}
+	}
+
+	private void onFailure(Throwable ex) {
+		Thread.interrupted(); // The next listener may have to wait for the work.
+		if (!ex.equals(this.failure)) {
+			this.failure.addSuppressed(ex);
+		}
+	}
+
+}
