@@ -17,6 +17,7 @@ import io.dlock.internal.diagnostics.StartupHints.StoreInUse;
 import io.dlock.internal.lifecycle.ContextEventDispatcher;
 import io.dlock.internal.lifecycle.CurrentRequest;
 import io.dlock.internal.lifecycle.InternalBeansPostProcessor;
+import io.dlock.internal.lifecycle.LeaderLifecycle;
 import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.lifecycle.RegistryDependencyPostProcessor;
 import io.dlock.internal.lifecycle.RegistryLifecycle;
@@ -177,6 +178,12 @@ public final class DlockAutoConfiguration {
 		((DefaultSingletonBeanRegistry) context.getBeanFactory()).registerDisposableBean(LockEngine.BEAN_NAME,
 				lifecycle::destroy);
 		return lifecycle;
+	}
+
+	@Bean
+	@ConditionalOnBean(value = LockEngine.class, search = SearchStrategy.CURRENT)
+	LeaderLifecycle dlockLeaderLifecycle(LockEngine engine) {
+		return new LeaderLifecycle(engine.registry());
 	}
 
 	@Bean

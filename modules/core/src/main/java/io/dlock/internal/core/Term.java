@@ -52,6 +52,9 @@ final class Term {
 	/** Why the term ends, or {@code null} while it lasts. Guarded by this. */
 	private @Nullable EndCause endCause;
 
+	/** Keeps the lock from {@link #endButKeepLock()} until {@link #end()}. */
+	private volatile @Nullable LeaseHandle shutdownHandle;
+
 	/** Creates a term, which the same thread must then {@linkplain #start() start}. */
 	Term(HeldLease lease, EventPublisher events) {
 		this.lease = lease;
@@ -87,14 +90,38 @@ final class Term {
 		boolean started = publish(this.lease.acquiredEvent());
 		this.startListenersReturned.complete(null);
 		if (!started) {
-			end();
+			this.applicationHandle.discard(); // A shutdown may still need the lock.
 		}
 		this.startListenersHandle.discard();
 	}
 
-	/** Begins to end the term, unless that has already begun. Does not block. */
+	/**
+	 * Begins to end the term, unless that has already begun, and allows the lock to be
+	 * released once the work has returned. Does not block.
+	 */
 	void end() {
 		this.applicationHandle.discard();
+		LeaseHandle handle = this.shutdownHandle;
+		if (handle != null) {
+			handle.discard();
+		}
+	}
+
+	/**
+	 * Begins to end the term, but keeps the lock until {@link #end()} is called, because
+	 * tasks that the stop listener has cancelled may still be running on executors. A
+	 * term that is already ending is not prolonged. Calls must not be concurrent.
+	 */
+	void endButKeepLock() {
+		LeaseHandle handle = this.applicationHandle.isValid() ? LeaseHandle.share(this.lease) : null;
+		if (handle != null) {
+			handle.ownedByNoThread();
+			this.shutdownHandle = handle;
+		}
+		this.applicationHandle.discard();
+		if (!this.lease.isValid()) {
+			end(); // A concurrent loss may have called it before the handle was stored.
+		}
 	}
 
 	/**
@@ -144,8 +171,10 @@ final class Term {
 		LockEvent event = (cause == EndCause.LOSS) ? this.lease.lostEvent(redelivered)
 				: this.lease.releasedEvent(redelivered);
 		if (!publish(event)) {
-			logger.error("A listener failed at the end of the leader's term for '{}'. If it is the one that stops the"
-					+ " work, the work may still be running. Handle the exception in the listener", this.lease.key());
+			logger.error(
+					"A listener failed at the end of the leader's term for '{}'. If it is the one that stops the"
+							+ " work, the work may still be running. Handle the exception in the listener",
+					this.lease.key());
 		}
 	}
 
@@ -156,6 +185,9 @@ final class Term {
 	}
 
 	private void warnOfSlowEnd() {
+		if (this.shutdownHandle != null && !this.lease.isUsedOutside(Thread.currentThread().getId())) {
+			return; // The work has returned, and the shutdown is waiting for executors.
+		}
 		String consequence = this.lease.isValid()
 				? "No instance can become the leader until it returns or you force-release the lock"
 				: "The lock has been lost, and this instance cannot rejoin the election until it returns";

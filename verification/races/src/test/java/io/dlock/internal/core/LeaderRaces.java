@@ -82,6 +82,37 @@ class LeaderRaces {
 	}
 
 	@Test
+	void revocationBetweenShutdownSteps() {
+		explore((election) -> {
+			election.leadWithFollower();
+			election.cluster.concurrently(() -> Operator.revoke(election.cluster.elsewhere, KEY));
+			election.cluster.here.stopLeaders();
+			election.shutDown();
+		});
+	}
+
+	@Test
+	void revocationDuringFirstShutdownStepHandsOver() {
+		explore((election) -> {
+			election.leadWithFollower();
+			election.cluster.concurrently(election.cluster.here::stopLeaders);
+			Operator.revoke(election.cluster.elsewhere, KEY);
+		});
+	}
+
+	@Test
+	void expiryBetweenShutdownSteps() {
+		explore((election) -> {
+			election.join(election.cluster.here);
+			election.cluster.settle();
+			election.cluster.here.stopLeaders();
+			election.cluster.pause(TTL);
+			election.shutDown();
+			election.join(election.cluster.elsewhere);
+		});
+	}
+
+	@Test
 	void electionDuringShutdown() {
 		explore((election) -> {
 			election.cluster.concurrently(() -> election.join(election.cluster.here));
