@@ -6,6 +6,8 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.Delayed;
+import java.util.concurrent.RunnableScheduledFuture;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -38,10 +40,13 @@ final class AwaitedExecutor {
 
 	private final BooleanSupplier hasTasks;
 
-	private AwaitedExecutor(String name, Duration period, BooleanSupplier hasTasks) {
+	private final @Nullable ThreadPoolExecutor pool;
+
+	private AwaitedExecutor(String name, Duration period, BooleanSupplier hasTasks, @Nullable ThreadPoolExecutor pool) {
 		this.name = name;
 		this.period = period;
 		this.hasTasks = hasTasks;
+		this.pool = pool;
 	}
 
 	String name() {
@@ -58,6 +63,21 @@ final class AwaitedExecutor {
 	}
 
 	/**
+	 * Cancels the queued periodic tasks of a scheduler, as its own shutdown would. This
+	 * covers the tasks that were submitted to it directly, which Spring does not track.
+	 */
+	void cancelPeriodicTasks() {
+		if (this.pool instanceof ScheduledThreadPoolExecutor scheduler
+				&& !scheduler.getContinueExistingPeriodicTasksAfterShutdownPolicy()) {
+			for (Runnable task : scheduler.getQueue()) {
+				if (task instanceof RunnableScheduledFuture<?> future && future.isPeriodic()) {
+					future.cancel(false);
+				}
+			}
+		}
+	}
+
+	/**
 	 * Finds the awaited executors of a closing context, without creating lazy ones.
 	 * @param phaseTimeout the period of a pool that has none, which makes up for the
 	 * lifecycle phase that the pool has skipped
@@ -69,14 +89,14 @@ final class AwaitedExecutor {
 			if (bean instanceof ExecutorConfigurationSupport pool && pool.isRunning()
 					&& findNativeExecutor(pool) instanceof ThreadPoolExecutor threads) {
 				Duration period = readPeriod(ExecutorConfigurationSupport.class, "awaitTerminationMillis", pool);
-				executors
-					.add(new AwaitedExecutor(name, period.isZero() ? phaseTimeout : period, () -> isBusy(threads)));
+				executors.add(new AwaitedExecutor(name, period.isZero() ? phaseTimeout : period, () -> isBusy(threads),
+						threads));
 			}
 			else if (bean instanceof SimpleAsyncTaskExecutor simple) {
 				Duration period = readPeriod(SimpleAsyncTaskExecutor.class, "taskTerminationTimeout", simple);
 				if (!period.isZero() && readField(SimpleAsyncTaskExecutor.class, "activeThreads",
 						simple) instanceof Collection<?> threads) {
-					executors.add(new AwaitedExecutor(name, period, () -> !threads.isEmpty()));
+					executors.add(new AwaitedExecutor(name, period, () -> !threads.isEmpty(), null));
 				}
 			}
 		}

@@ -2,6 +2,7 @@ package io.dlock.internal.lifecycle;
 
 import java.time.Duration;
 import java.util.Collection;
+import java.util.List;
 import java.util.function.Supplier;
 
 import io.dlock.LockRegistryClosedException;
@@ -16,6 +17,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.EventListener;
+import org.springframework.scheduling.config.ScheduledTaskHolder;
 
 /**
  * Keeps the registry available for the whole life of the application context.
@@ -150,7 +152,11 @@ public final class RegistryLifecycle implements SmartLifecycle {
 			return;
 		}
 		Duration timeout = this.gracePeriod.get();
-		new ExecutorWait(this.registry, AwaitedExecutor.findAll(this.context.getBeanFactory(), timeout)).await();
+		List<AwaitedExecutor> executors = AwaitedExecutor.findAll(this.context.getBeanFactory(), timeout);
+		if (!executors.isEmpty()) {
+			cancelSchedules();
+			new ExecutorWait(this.registry, executors).await();
+		}
 		long deadline = System.nanoTime() + timeout.toNanos();
 		this.registry.finishWork(timeUntil(deadline), this.storeTimeout);
 		this.remainingGracePeriod = timeUntil(deadline);
@@ -158,6 +164,17 @@ public final class RegistryLifecycle implements SmartLifecycle {
 			// This is the last opportunity to release the remaining locks.
 			this.registry.stop(this.remainingGracePeriod, this.storeTimeout);
 		}
+	}
+
+	/**
+	 * Cancels the registered schedules, as Spring does before it waits for a scheduler,
+	 * which might otherwise never become idle. Running executions are not affected.
+	 */
+	private void cancelSchedules() {
+		this.context.getBeanFactory()
+			.getBeansOfType(ScheduledTaskHolder.class, false, false)
+			.values()
+			.forEach((holder) -> holder.getScheduledTasks().forEach((task) -> task.cancel(false)));
 	}
 
 	private static Duration timeUntil(long deadline) {
