@@ -282,6 +282,14 @@ class RedisConnectionConfigurationTests {
 		assertThat(output).contains("cannot verify");
 	}
 
+	@Test
+	void factoryOfSpringBootIsRecognizedAsAutoConfigured() {
+		this.withApplicationRedis.withPropertyValues("dlock.enabled=false").run((context) -> {
+			RedisAddressBeans beans = new RedisAddressBeans(context.getBeanFactory());
+			assertThat(beans.hasAutoConfiguredFactory()).isTrue();
+		});
+	}
+
 	private ApplicationContextRunner withOtherClient() {
 		return this.withApplicationRedis.withPropertyValues("spring.data.redis.port=2")
 			.withBean(RedisConnectionFactory.class, () -> mock(RedisConnectionFactory.class));
