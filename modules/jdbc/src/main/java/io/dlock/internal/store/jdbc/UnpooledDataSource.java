@@ -154,7 +154,7 @@ public final class UnpooledDataSource extends DelegatingDataSource implements Re
 		source.setSchema(Objects.toString(find(settings, "schema", "defaultSchema"), null));
 		try {
 			Connection connection = source.getConnection();
-			runInitSql(connection, find(settings, "connectionInitSql", "connectionInitSqls", "initSQL"));
+			runInitSql(connection, findInitSql(settings));
 			this.connectedBefore = true;
 			return connection;
 		}
@@ -174,6 +174,14 @@ public final class UnpooledDataSource extends DelegatingDataSource implements Re
 		return message + ". dlock uses the pool's settings but none that a wrapper around the pool adds. If the"
 				+ " application can connect, move those settings to the pool, or set dlock.jdbc.data-source to a"
 				+ " separate DataSource";
+	}
+
+	/** Tomcat's pool has both a list and a single statement, and prefers the list. */
+	private static @Nullable Object findInitSql(BeanWrapper settings) {
+		if (find(settings, "initSQLs") instanceof Collection<?> statements && !statements.isEmpty()) {
+			return statements;
+		}
+		return find(settings, "connectionInitSql", "connectionInitSqls", "initSQL");
 	}
 
 	/**

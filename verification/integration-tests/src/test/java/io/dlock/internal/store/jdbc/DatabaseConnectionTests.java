@@ -50,7 +50,7 @@ class DatabaseConnectionTests {
 			catalog connectionInitSql credentials credentialsProvider credentialsProviderClassName dataSource
 			dataSourceClassName dataSourceProperties driverClassName jdbcUrl password schema username
 			connectionInitSqls connectionProperties defaultCatalog defaultSchema driver url
-			dbProperties initSQL poolProperties""";
+			dbProperties initSQL initSQLs poolProperties""";
 
 	/** The remaining settings, grouped by the reason for ignoring them. */
 	private static final Map<String, String> IGNORED = Map.of("dlock manages the lifecycle of its connection", """
@@ -62,7 +62,7 @@ class DatabaseConnectionTests {
 			removeAbandonedOnMaintenance removeAbandonedTimeout rollbackOnReturn softMinEvictableIdle
 			softMinEvictableIdleTimeMillis timeBetweenEvictionRunsMillis
 			abandonWhenPercentageFull commitOnReturn fairQueue ignoreExceptionOnPreLoad maxActive maxAge
-			propagateInterruptState removeAbandoned suspectTimeout useLock""",
+			propagateInterruptState removeAbandoned rollbackOnAbandon suspectTimeout useLock""",
 			"dlock has its own timeouts and validation", """
 					connectionTestQuery connectionTimeout exceptionOverride exceptionOverrideClassName
 					isolateInternalQueries keepaliveTime loginTimeout validationTimeout
