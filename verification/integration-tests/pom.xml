@@ -156,4 +156,19 @@
 			<scope>test</scope>
 		</dependency>
 	</dependencies>
+
+	<profiles>
+		<!-- Only a slow test needs the agent, which is a large download. -->
+		<profile>
+			<id>faults</id>
+			<dependencies>
+				<dependency>
+					<groupId>io.opentelemetry.javaagent</groupId>
+					<artifactId>opentelemetry-javaagent</artifactId>
+					<version>2.34.0</version>
+					<scope>test</scope>
+				</dependency>
+			</dependencies>
+		</profile>
+	</profiles>
 </project>

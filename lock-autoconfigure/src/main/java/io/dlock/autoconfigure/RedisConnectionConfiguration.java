@@ -21,6 +21,7 @@ import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
 import io.lettuce.core.protocol.ProtocolVersion;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.Delay;
+import io.lettuce.core.tracing.Tracing;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -78,6 +79,8 @@ class RedisConnectionConfiguration {
 	ClientResources dlockClientResources(DlockProperties properties, ObjectProvider<DlockConnectionDetails> details,
 			ObjectProvider<RedisConnectionFactory> factories) {
 		ClientResources.Builder builder = ClientResources.builder()
+			// OpenTelemetry's agent would start a trace for each poll and renewal.
+			.tracing(Tracing.disabled())
 			.reconnectDelay(Delay.constant(Duration.ofMillis(200)))
 			.nettyCustomizer(new HandshakeTimeoutCustomizer());
 		LettuceConnectionFactory application = hasAddress(properties, details) ? null

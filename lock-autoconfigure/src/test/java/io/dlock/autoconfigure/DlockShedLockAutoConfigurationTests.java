@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -178,6 +179,22 @@ class DlockShedLockAutoConfigurationTests {
 				assertThat(job.runs()).as("an older instance runs it").isZero();
 				isHeld.set(false);
 				await().until(() -> job.runs() > 0);
+			});
+	}
+
+	/** The migration guide therefore says to remove this mode. */
+	@Test
+	void proxySchedulerModeDoesNotInterceptSingletonJob() {
+		Set<String> requested = ConcurrentHashMap.newKeySet();
+		LockProvider heldElsewhere = (lock) -> {
+			requested.add(lock.getName());
+			return Optional.empty();
+		};
+		this.contexts.withBean(LockProvider.class, () -> heldElsewhere)
+			.withUserConfiguration(InterceptedScheduler.class, SharedJob.class)
+			.run((context) -> {
+				await().until(() -> context.getBean(SharedJob.class).runs() > 1 && requested.contains("frequent"));
+				assertThat(requested).doesNotContain("shared");
 			});
 	}
 

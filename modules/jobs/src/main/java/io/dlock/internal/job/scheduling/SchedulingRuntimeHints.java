@@ -14,6 +14,7 @@ class SchedulingRuntimeHints implements RuntimeHintsRegistrar {
 	public void registerHints(RuntimeHints hints, @Nullable ClassLoader classLoader) {
 		hints.reflection()
 			.registerType(Runnable.class)
+			.registerType(NamedTask.class, (type) -> type.withField("wrapper"))
 			.registerType(CronTrigger.class, (type) -> type.withField("zoneId"));
 		String wrapper = "org.springframework.scheduling.config.Task$OutcomeTrackingRunnable";
 		hints.reflection().registerType(TypeReference.of(wrapper), (type) -> type.withField("runnable"));
