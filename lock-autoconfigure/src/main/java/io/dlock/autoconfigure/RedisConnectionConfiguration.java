@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
 
+import io.dlock.internal.diagnostics.RedisAddressBeans;
 import io.dlock.internal.store.redis.client.ConnectionFactories;
 import io.dlock.internal.store.redis.client.DedicatedConnectionFactory;
 import io.dlock.internal.store.redis.client.HandshakeTimeoutCustomizer;

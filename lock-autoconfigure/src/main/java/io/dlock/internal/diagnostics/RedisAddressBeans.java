@@ -1,4 +1,4 @@
-package io.dlock.autoconfigure;
+package io.dlock.internal.diagnostics;
 
 import java.util.stream.Stream;
 
@@ -16,10 +16,10 @@ import org.springframework.util.ClassUtils;
  * Finds the beans that can give Jedis or Redisson an address other than the one in
  * {@code spring.data.redis.*}. dlock cannot read the address from these clients.
  */
-record RedisAddressBeans(ConfigurableListableBeanFactory beanFactory) {
+public record RedisAddressBeans(ConfigurableListableBeanFactory beanFactory) {
 
 	/** Returns the name of a bean that Spring Boot prefers to the properties, if any. */
-	@Nullable String findOverride() {
+	public @Nullable String findOverride() {
 		for (String name : namesOf(ConnectionDetails.class)) {
 			if (isCustomRedisDetails(this.beanFactory.getBean(name))) {
 				return name;
@@ -40,7 +40,7 @@ record RedisAddressBeans(ConfigurableListableBeanFactory beanFactory) {
 	}
 
 	/** Returns whether Spring Boot has configured the application's factory. */
-	boolean hasAutoConfiguredFactory() {
+	public boolean hasAutoConfiguredFactory() {
 		return Stream.of(namesOf(RedisConnectionFactory.class))
 			.filter(this.beanFactory::containsBeanDefinition)
 			.map((name) -> this.beanFactory.getBeanDefinition(name).getFactoryBeanName())
