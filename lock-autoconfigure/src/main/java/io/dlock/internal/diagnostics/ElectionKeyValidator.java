@@ -19,8 +19,7 @@ import org.springframework.context.event.ContextRefreshedEvent;
  * Fails startup if a worker or a job uses the key of a configured leader election. The
  * leader keeps that lock, so the method would never run.
  */
-public final class ElectionKeyValidator
-		implements SmartInitializingSingleton, ApplicationListener<ContextRefreshedEvent> {
+public class ElectionKeyValidator implements SmartInitializingSingleton, ApplicationListener<ContextRefreshedEvent> {
 
 	private final List<String> electionKeys;
 

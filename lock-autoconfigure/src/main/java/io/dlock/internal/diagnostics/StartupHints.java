@@ -39,7 +39,7 @@ import org.springframework.core.ResolvableType;
 /**
  * Logs hints about configurations that are valid but probably not what was intended.
  */
-public final class StartupHints implements ApplicationListener<ContextRefreshedEvent> {
+public class StartupHints implements ApplicationListener<ContextRefreshedEvent> {
 
 	private static final Logger logger = LoggerFactory.getLogger(StartupHints.class);
 

@@ -17,7 +17,7 @@ import org.springframework.context.ConfigurableApplicationContext;
  * Starts job polling and workers once the application is ready. Events from child
  * contexts are ignored.
  */
-public final class BackgroundWorkStarter implements ApplicationListener<SpringApplicationEvent> {
+public class BackgroundWorkStarter implements ApplicationListener<SpringApplicationEvent> {
 
 	/** Maximum time to wait for application runners before job polling starts. */
 	private static final Duration RUNNER_TIMEOUT = Duration.ofSeconds(30);

@@ -13,6 +13,9 @@ import org.springframework.beans.factory.support.AbstractBeanDefinition;
  * The beans are marked as synthetic, so Spring's own post-processors skip them too. They
  * cannot use {@code @PostConstruct} or {@code ApplicationContextAware}, for example, and
  * as listeners they run after the application's listeners of the same order.
+ * <p>
+ * Ahead-of-time processing generates proxy classes even for synthetic beans. Aspects on
+ * listeners are common, so the classes of listeners are not final.
  */
 public final class InternalBeansPostProcessor implements BeanFactoryPostProcessor {
 

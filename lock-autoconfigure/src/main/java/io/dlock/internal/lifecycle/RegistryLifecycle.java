@@ -35,7 +35,7 @@ import org.springframework.scheduling.config.ScheduledTaskHolder;
  * When the context is only paused, {@link #stop()} waits for leaders, but not for other
  * holders.
  */
-public final class RegistryLifecycle implements SmartLifecycle {
+public class RegistryLifecycle implements SmartLifecycle {
 
 	/** The name of the bean that applications inject. */
 	public static final String REGISTRY = "dlockRegistry";

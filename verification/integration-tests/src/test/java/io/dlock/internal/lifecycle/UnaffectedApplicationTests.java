@@ -13,11 +13,15 @@ import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
+import io.dlock.autoconfigure.DlockMetricsAutoConfiguration;
 import io.dlock.context.CurrentLock;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.application.TestApplication;
 import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
+import org.aspectj.lang.annotation.Aspect;
+import org.aspectj.lang.annotation.Before;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -30,15 +34,18 @@ import org.springframework.aop.framework.Advised;
 import org.springframework.aop.interceptor.SimpleTraceInterceptor;
 import org.springframework.aop.support.ComposablePointcut;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
+import org.springframework.aot.hint.RuntimeHints;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.boot.context.event.ApplicationReadyEvent;
 import org.springframework.boot.context.event.ApplicationStartedEvent;
 import org.springframework.context.ApplicationEvent;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Role;
@@ -47,6 +54,7 @@ import org.springframework.context.event.EventListener;
 import org.springframework.context.event.GenericApplicationListener;
 import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.core.PriorityOrdered;
+import org.springframework.core.env.SimpleCommandLinePropertySource;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.scheduling.annotation.EnableScheduling;
 
@@ -118,6 +126,21 @@ class UnaffectedApplicationTests {
 			assertThatNoException().as(mode)
 				.isThrownBy(() -> application.run(mode, "--dlock.leader-election.keys=imports"));
 			assertThat(application.context().isClosed()).isTrue();
+		}
+	}
+
+	/**
+	 * Spring generates proxy classes even for synthetic beans, so they cannot be final.
+	 */
+	@Test
+	void aspectOnListenersAllowsAheadOfTimeProcessing() {
+		for (String mode : List.of(WITHOUT_DLOCK, WITH_DLOCK)) {
+			try (var context = new AnnotationConfigApplicationContext()) {
+				context.getEnvironment().getPropertySources().addFirst(new SimpleCommandLinePropertySource(mode));
+				context.register(SimpleMeterRegistry.class, ListenerAspect.class, AopAutoConfiguration.class,
+						DlockAutoConfiguration.class, DlockMetricsAutoConfiguration.class);
+				assertThatNoException().as(mode).isThrownBy(() -> context.refreshForAotProcessing(new RuntimeHints()));
+			}
 		}
 	}
 
@@ -206,6 +229,15 @@ class UnaffectedApplicationTests {
 		@Override
 		public int getOrder() {
 			return 0;
+		}
+
+	}
+
+	@Aspect
+	static class ListenerAspect {
+
+		@Before("@annotation(org.springframework.context.event.EventListener) || execution(* onApplicationEvent(..))")
+		void log() {
 		}
 
 	}
