@@ -16,9 +16,11 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 import io.dlock.Lease;
+import io.dlock.LockException;
 import io.dlock.LockLostException;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLeaseGroup;
@@ -27,12 +29,13 @@ import io.dlock.internal.core.TransactionalLease;
 import io.dlock.internal.fence.TransactionFence;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.dao.ConcurrencyFailureException;
 import org.springframework.transaction.ConfigurableTransactionManager;
+import org.springframework.transaction.TransactionException;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
-import org.springframework.transaction.TransactionStatus;
-import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.support.AbstractTransactionStatus;
+import org.springframework.transaction.support.DefaultTransactionStatus;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -91,11 +94,14 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 	 * @param manager the transaction manager
 	 */
 	public void register(ConfigurableTransactionManager manager) {
+		// A copy, because the application's collection may be immutable or shared.
+		List<TransactionExecutionListener> listeners = new ArrayList<>(manager.getTransactionExecutionListeners());
 		for (TransactionExecutionListener listener : List.of(this, new BaselineListener(this, manager))) {
-			if (!manager.getTransactionExecutionListeners().contains(listener)) {
-				manager.addListener(listener);
+			if (!listeners.contains(listener)) {
+				listeners.add(listener);
 			}
 		}
+		manager.setTransactionExecutionListeners(listeners);
 	}
 
 	// Holding locks until the transaction completes
@@ -144,12 +150,12 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 		TransactionState state = currentState();
 		boolean mayBorrow = mayBorrowConnection(TransactionSynchronizationManager.isCurrentTransactionReadOnly(),
 				state);
-		for (TransactionFence fence : this.fences.get()) {
+		forEachFence((fence) -> {
 			StaleLockException missedBaseline = fence.afterAcquire(lease, mayBorrow);
 			if (missedBaseline != null) {
 				state.missedBaseline = missedBaseline;
 			}
-		}
+		});
 		state.handles.put(lease, handle);
 	}
 
@@ -227,12 +233,13 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 				|| !mayBorrowConnection(transaction.isReadOnly(), null)) {
 			return;
 		}
-		translateFailure(() -> this.fences.get().forEach((fence) -> fence.beforeBegin(manager, transaction, leases)));
+		translateFailure(() -> forEachFence((fence) -> fence.beforeBegin(manager, transaction, leases)));
 	}
 
 	@Override
 	public void afterBegin(TransactionExecution transaction, @Nullable Throwable failure) {
-		if (failure != null || !transaction.isNewTransaction()) {
+		// A nested JTA transaction counts as new, but shares the state of its parent.
+		if (failure != null || !transaction.isNewTransaction() || transaction.isNested()) {
 			return;
 		}
 		// Registered even without a lock, so that isActive() still finds this transaction
@@ -247,7 +254,7 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 			return;
 		}
 		try {
-			this.fences.get().forEach((fence) -> fence.afterBegin(transaction, leases));
+			forEachFence((fence) -> fence.afterBegin(transaction, leases));
 		}
 		catch (RuntimeException ex) {
 			// Throwing from here would leave the connection bound to the thread.
@@ -268,27 +275,43 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 		if (state != null && state.deferredFailure != null) {
 			throw state.deferredFailure;
 		}
-		if (transaction instanceof TransactionStatus status && !status.isReadOnly() && !status.isRollbackOnly()) {
+		if (transaction instanceof DefaultTransactionStatus status && !status.isReadOnly()
+				&& !status.isRollbackOnly()) {
 			// JPA would otherwise flush after the verification. Entity callbacks can
 			// acquire further locks, so the leases are collected afterwards.
-			status.flush();
+			flushEntities(status);
 		}
 		// Sorted, so that concurrent commits lock their fence rows in the same order.
 		List<TransactionalLease> leases = requiredLeases().stream()
 			.sorted(Comparator.comparing(TransactionalLease::key))
 			.toList();
 		try {
-			for (TransactionFence fence : this.fences.get()) {
+			forEachFence((fence) -> {
 				boolean checked = fence.beforeCommit(transaction, leases);
 				if (checked && state != null && state.missedBaseline != null) {
 					throw state.missedBaseline;
 				}
-			}
+			});
 		}
 		finally {
 			// A lost lease takes precedence over any failure of a fence, because it shows
 			// the caller that the transaction can be retried.
 			leases.forEach(TransactionalLease::assertHeld);
+		}
+	}
+
+	private static void flushEntities(DefaultTransactionStatus status) {
+		// Other managers, such as those for JTA and JDBC, would flush entity managers
+		// that Spring has already closed. The transaction classes are private.
+		if (!status.getTransaction().getClass().getName().startsWith("org.springframework.orm.")) {
+			return;
+		}
+		try {
+			status.flush();
+		}
+		catch (TransactionException ex) {
+			// Spring would not roll back after this exception of an entity callback.
+			throw new IllegalStateException("Failed to flush the transaction before its commit", ex);
 		}
 	}
 
@@ -307,9 +330,22 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 			}
 			throw reportLoss(ex);
 		}
-		catch (StaleLockException ex) {
+	}
+
+	/**
+	 * Applies each fence. Like a {@linkplain #translateFailure lost lock}, a conflict
+	 * must not be retryable in an after-commit callback.
+	 */
+	private void forEachFence(Consumer<TransactionFence> action) {
+		try {
+			this.fences.get().forEach(action);
+		}
+		catch (ConcurrencyFailureException ex) {
 			if (isInAfterCommitCallback()) {
-				throw new TransactionSystemException("A transaction in an after-commit callback was rejected", ex);
+				// Spring would not roll back after a TransactionException. The cause is
+				// the SQLException, because retry policies also match causes.
+				throw new LockException("Fencing rejected a transaction in an after-commit callback. Do not retry"
+						+ " the enclosing transaction, which has committed", ex.getCause());
 			}
 			throw ex;
 		}
