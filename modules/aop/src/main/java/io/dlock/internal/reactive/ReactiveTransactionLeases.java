@@ -1,5 +1,6 @@
 package io.dlock.internal.reactive;
 
+import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -17,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.ContextView;
 
+import org.springframework.core.PriorityOrdered;
 import org.springframework.transaction.reactive.TransactionContext;
 import org.springframework.transaction.reactive.TransactionSynchronization;
 import org.springframework.transaction.reactive.TransactionSynchronizationManager;
@@ -27,17 +29,19 @@ import org.springframework.transaction.reactive.TransactionSynchronizationManage
  * <p>
  * Spring may never report the completion of a transaction that is cancelled while
  * {@code REQUIRES_NEW} has suspended it: both roll back concurrently, and if the outer
- * one finishes first, its synchronizations have not been restored yet. A transaction that
- * has been suspended therefore needs other ways to release its leases.
+ * one finishes first, its synchronizations have not been restored yet. As a last resort,
+ * the leases are therefore released when the transaction is garbage collected.
  */
 final class ReactiveTransactionLeases implements TransactionSynchronization {
+
+	private static final Duration COMMIT_POLL_INTERVAL = Duration.ofMillis(100);
 
 	/** Modified under this object's monitor, which also guards the remaining fields. */
 	private final Map<String, Lease> leasesByKey = new ConcurrentHashMap<>();
 
 	private boolean completed;
 
-	private boolean wasSuspended;
+	private int suspensions;
 
 	private boolean committing;
 
@@ -63,6 +67,9 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 			}
 			ReactiveTransactionLeases created = new ReactiveTransactionLeases();
 			manager.registerSynchronization(created);
+			manager.registerSynchronization(new Release(created, transaction));
+			Collection<Lease> leases = created.leasesByKey.values();
+			PinnedLeases.whenUnreachable(created, () -> release(leases));
 			return created;
 		}
 	}
@@ -92,7 +99,7 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 	 */
 	void onOwnerEnded() {
 		synchronized (this) {
-			if (!this.wasSuspended || this.committing) {
+			if (this.suspensions == 0 || this.committing) {
 				return;
 			}
 			this.completed = true;
@@ -105,13 +112,8 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 		return Mono.fromRunnable(this::markSuspended);
 	}
 
-	/** The end of a caller's transaction is otherwise invisible to dlock. */
 	private synchronized void markSuspended() {
-		if (!this.wasSuspended) {
-			this.wasSuspended = true;
-			Collection<Lease> leases = this.leasesByKey.values();
-			PinnedLeases.whenUnreachable(this, () -> release(leases));
-		}
+		this.suspensions++;
 	}
 
 	private void verifyLeases() {
@@ -132,9 +134,29 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 							+ "' was lost. It can be retried", loss));
 	}
 
-	@Override
-	public Mono<Void> afterCompletion(int status) {
-		return Mono.fromRunnable(this::complete);
+	/**
+	 * Watches for a commit that fails with a checked exception, such as that of a
+	 * {@code timeout()} in a callback. Spring then discards the synchronizations without
+	 * invoking any of them.
+	 */
+	private synchronized void watchCommit(TransactionContext transaction) {
+		pollCommit(transaction, transaction.getSynchronizations(), this.suspensions);
+	}
+
+	private void pollCommit(TransactionContext transaction, @Nullable Object synchronizations, int earlierSuspensions) {
+		PinnedLeases.schedule(this.leasesByKey.values(), COMMIT_POLL_INTERVAL, () -> {
+			synchronized (this) {
+				// A suspension also replaces the synchronizations.
+				if (this.completed || this.suspensions != earlierSuspensions) {
+					return;
+				}
+				if (transaction.getSynchronizations() == synchronizations) {
+					pollCommit(transaction, synchronizations, earlierSuspensions);
+					return;
+				}
+			}
+			complete();
+		});
 	}
 
 	private void complete() {
@@ -146,6 +168,35 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 
 	private static void release(Collection<Lease> leases) {
 		CompletableFuture<Void> unused = new DefaultLeaseGroup(List.copyOf(leases)).releaseAsync();
+	}
+
+	/**
+	 * Releases the leases before the application's callbacks, which cannot reenter them.
+	 * If an {@code afterCommit} callback fails, Spring skips all remaining callbacks.
+	 */
+	private record Release(ReactiveTransactionLeases leases,
+			TransactionContext transaction) implements TransactionSynchronization, PriorityOrdered {
+
+		@Override
+		public int getOrder() {
+			return HIGHEST_PRECEDENCE;
+		}
+
+		@Override
+		public Mono<Void> beforeCommit(boolean readOnly) {
+			return Mono.fromRunnable(() -> this.leases.watchCommit(this.transaction));
+		}
+
+		@Override
+		public Mono<Void> afterCommit() {
+			return Mono.fromRunnable(this.leases::complete);
+		}
+
+		@Override
+		public Mono<Void> afterCompletion(int status) {
+			return Mono.fromRunnable(this.leases::complete);
+		}
+
 	}
 
 }

@@ -1,6 +1,8 @@
 package io.dlock.internal.core;
 
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 
 import io.dlock.Lease;
@@ -36,6 +38,16 @@ public final class PinnedLeases {
 	 */
 	public static void whenUnreachable(Object owner, Runnable action) {
 		LeaseHandle.cleaner.register(owner, action);
+	}
+
+	/**
+	 * Runs an action after a delay, unless there are no leases or their registry stops.
+	 * @param pinned leases that {@link #pin} has returned
+	 */
+	public static void schedule(Collection<Lease> pinned, Duration delay, Runnable action) {
+		if (!pinned.isEmpty()) {
+			((LeaseHandle) pinned.iterator().next()).lease().schedule(delay, action);
+		}
 	}
 
 	/**

@@ -1,0 +1,184 @@
+package io.dlock.internal.reactive;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+
+import io.dlock.StaleLockException;
+import io.dlock.annotation.WithLock;
+import io.dlock.internal.aop.AopTestContext;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
+
+import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.transaction.annotation.EnableTransactionManagement;
+import org.springframework.transaction.annotation.Propagation;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.reactive.TransactionSynchronization;
+import org.springframework.transaction.reactive.TransactionSynchronizationManager;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.awaitility.Awaitility.await;
+
+/**
+ * Tests for locks in reactive transactions that have synchronization callbacks.
+ */
+@ExtendWith(OutputCaptureExtension.class)
+class ReactiveTransactionCallbackTests {
+
+	private final AopTestContext context = new AopTestContext(Duration.ofSeconds(1), Duration.ofHours(1));
+
+	private final Seats seats = this.context.start(Seats.class, Application.class, TestTransactionManager.class);
+
+	private final TestTransactionManager transactions = this.context.beans.getBean(TestTransactionManager.class);
+
+	private final Mono<Void> booking = this.seats.book(Mono.empty());
+
+	@AfterEach
+	void close() {
+		this.context.close();
+	}
+
+	@ParameterizedTest
+	@EnumSource
+	void lockIsReleasedIfCallbackFails(Callback callback) {
+		for (Exception failure : new Exception[] { new IllegalArgumentException(), new TimeoutException() }) {
+			Mono<Void> registration = callback.register(Mono.error(failure));
+			assertReleases(this.seats.book(registration));
+			assertReleases(this.seats.inNewTransaction(registration.then(this.booking)));
+			assertReleases(this.seats.inNewTransaction(this.booking.then(registration)));
+		}
+	}
+
+	private void assertReleases(Mono<Void> call) {
+		this.context.log().clear();
+		call.onErrorComplete().block();
+		await().until(() -> this.context.log().contains("released seat") && !this.context.isHeld("seat"));
+	}
+
+	@Test
+	void slowCommitKeepsLock() {
+		this.transactions.completion = new CompletableFuture<>();
+		assertKeepsLockUntilCommit(this.booking);
+	}
+
+	@Test
+	void commitThatCallbackSuspendsKeepsLock() {
+		this.transactions.completion = new CompletableFuture<>();
+		assertKeepsLockUntilCommit(
+				this.booking.then(Callback.BEFORE_COMMIT.register(this.seats.inNewTransaction(Mono.empty()))));
+	}
+
+	private void assertKeepsLockUntilCommit(Mono<Void> work) {
+		CompletableFuture<Void> result = this.seats.inNewTransaction(work).toFuture();
+		await().until(() -> this.transactions.outcomes.contains("commit"));
+		await().during(Duration.ofMillis(400)).until(() -> this.context.isHeld("seat"));
+		this.transactions.completion.complete(null);
+		result.join();
+	}
+
+	@Test
+	void afterCommitCallbackCanLockAgain() {
+		this.seats.inNewTransaction(this.booking.then(Callback.AFTER_COMMIT.register(this.seats.requiresNew())))
+			.block();
+		assertThat(this.transactions.outcomes).containsExactly("commit", "commit");
+	}
+
+	/**
+	 * Spring replaces every failure of this callback with an exception of its own. If it
+	 * stops doing so, dlock has to make the rejection non-retryable itself.
+	 */
+	@Test
+	void rejectionInAfterCommitCallbackIsNotRetryableForCommittedTransaction() {
+		CompletableFuture<Throwable> rejection = new CompletableFuture<>();
+		Mono<Void> loss = Mono.<Void>fromRunnable(() -> this.context.locks.expire("seat"))
+			.subscribeOn(Schedulers.boundedElastic());
+		Mono<Void> rejected = this.seats.inNewTransaction(this.booking.then(loss)).doOnError(rejection::complete);
+		assertThatIllegalStateException()
+			.isThrownBy(this.seats.inNewTransaction(Callback.AFTER_COMMIT.register(rejected))::block)
+			.withNoCause();
+		assertThat(rejection).isCompletedWithValueMatching(StaleLockException.class::isInstance);
+		assertThat(this.transactions.outcomes).containsExactly("commit", "rollback");
+	}
+
+	enum Callback {
+
+		BEFORE_COMMIT, BEFORE_COMPLETION, AFTER_COMMIT, AFTER_COMPLETION;
+
+		Mono<Void> register(Mono<Void> work) {
+			return TransactionSynchronizationManager.forCurrentTransaction()
+				.doOnNext((manager) -> manager.registerSynchronization(new Synchronization(this, work)))
+				.then();
+		}
+
+	}
+
+	private record Synchronization(Callback callback, Mono<Void> work) implements TransactionSynchronization {
+
+		@Override
+		public Mono<Void> beforeCommit(boolean readOnly) {
+			return workIn(Callback.BEFORE_COMMIT);
+		}
+
+		@Override
+		public Mono<Void> beforeCompletion() {
+			return workIn(Callback.BEFORE_COMPLETION);
+		}
+
+		@Override
+		public Mono<Void> afterCommit() {
+			return workIn(Callback.AFTER_COMMIT);
+		}
+
+		@Override
+		public Mono<Void> afterCompletion(int status) {
+			return workIn(Callback.AFTER_COMPLETION);
+		}
+
+		private Mono<Void> workIn(Callback current) {
+			return (current == this.callback) ? this.work : Mono.empty();
+		}
+
+	}
+
+	static class Seats {
+
+		@WithLock("seat")
+		@Transactional
+		Mono<Void> book(Mono<Void> work) {
+			return work;
+		}
+
+		@WithLock("seat")
+		@Transactional(propagation = Propagation.REQUIRES_NEW)
+		Mono<Void> requiresNew() {
+			return Mono.empty();
+		}
+
+		@WithLock("seat")
+		@Transactional(readOnly = true)
+		Mono<Void> readOnly() {
+			return Mono.empty();
+		}
+
+		@Transactional(propagation = Propagation.REQUIRES_NEW)
+		Mono<Void> inNewTransaction(Mono<Void> work) {
+			return work;
+		}
+
+	}
+
+	@Configuration(proxyBeanMethods = false)
+	@EnableTransactionManagement
+	static class Application {
+
+	}
+
+}
