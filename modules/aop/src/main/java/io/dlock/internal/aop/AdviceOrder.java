@@ -36,17 +36,22 @@ final class AdviceOrder {
 
 	private final Advisor reactiveTransaction;
 
+	private final Advisor completedTransaction;
+
 	/**
 	 * Creates the order for dlock's advice.
 	 * @param outerLocks the interceptors of the annotations of other modules
 	 * @param reactiveTransaction connects a reactive method to its own transaction
+	 * @param completedTransaction inspects the transaction that a locked method has
+	 * joined
 	 */
 	AdviceOrder(List<LockInterceptor> outerLocks, LockInterceptor withLock, LockInterceptor withPermit,
-			Advisor reactiveTransaction) {
+			Advisor reactiveTransaction, Advisor completedTransaction) {
 		this.outerLocks = outerLocks.stream().map(AdviceOrder::createAdvisor).toList();
 		this.withLock = createAdvisor(withLock);
 		this.withPermit = withPermit;
 		this.reactiveTransaction = reactiveTransaction;
+		this.completedTransaction = completedTransaction;
 	}
 
 	private static Advisor createAdvisor(LockInterceptor interceptor) {
@@ -89,6 +94,9 @@ final class AdviceOrder {
 		}
 
 		chain.addAll(remaining);
+		if (existing.stream().anyMatch(AdviceOrder::isTransaction)) {
+			chain.add(this.completedTransaction);
+		}
 		if (hasReactiveMethods) {
 			chain.add(this.reactiveTransaction);
 		}

@@ -30,6 +30,7 @@ import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.context.ApplicationContext;
 import org.springframework.core.Ordered;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.function.SingletonSupplier;
 
 /**
  * Applies the {@link LockInterceptor}s to beans that have annotated methods.
@@ -67,21 +68,27 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 		setBeforeExistingAdvisors(true);
 		setOrder(ORDER);
 		this.context = context;
+		// Shared by all calls, because it remembers which warnings it has logged.
+		Supplier<ReactiveAdvice> sharedAdvice = SingletonSupplier.of(reactiveAdvice)::obtain;
 		this.lockSource = attributeSource;
 		this.permitSource = attributeSource.createPermitSource();
 		LockInterceptor withPermit = new AdmissionInterceptor(WithPermit.class, this.permitSource, registry,
-				observationRegistry, reactiveAdvice);
+				observationRegistry, sharedAdvice);
 		LockInterceptor withLock = new AdmissionInterceptor(WithLock.class, attributeSource, registry,
-				observationRegistry, reactiveAdvice);
-		Pointcut lockedMethods = Pointcuts.union(withLock.pointcut(), withPermit.pointcut());
+				observationRegistry, sharedAdvice);
+		Pointcut methodsWithLock = withLock.pointcut();
 		for (LockInterceptor interceptor : interceptors) {
-			lockedMethods = Pointcuts.union(interceptor.pointcut(), lockedMethods);
+			methodsWithLock = Pointcuts.union(interceptor.pointcut(), methodsWithLock);
 		}
+		Pointcut lockedMethods = Pointcuts.union(methodsWithLock, withPermit.pointcut());
 		this.advisor = new DefaultPointcutAdvisor(lockedMethods, withLock);
 		Advisor innermost = new DefaultPointcutAdvisor(
 				new ComposablePointcut(lockedMethods).intersection(ReactiveMethods.MATCHER),
-				new InnermostInterceptor(reactiveAdvice));
-		this.adviceOrder = new AdviceOrder(List.of(interceptors), withLock, withPermit, innermost);
+				new InnermostInterceptor(sharedAdvice));
+		Advisor completedTransaction = new DefaultPointcutAdvisor(methodsWithLock,
+				new CompletedTransactionInterceptor(registry, new CompletedTransactionWarning()));
+		this.adviceOrder = new AdviceOrder(List.of(interceptors), withLock, withPermit, innermost,
+				completedTransaction);
 	}
 
 	/** Validates the lifecycle callbacks before any of them can run without its lock. */
@@ -208,6 +215,20 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 	/** Whether the advisor marks a bean that has reactive annotated methods. */
 	static boolean isReactiveAdvisor(Advisor advisor) {
 		return advisor.getAdvice() instanceof InnermostInterceptor;
+	}
+
+	/** Runs inside the transaction advice, which decides whether a method joins. */
+	private record CompletedTransactionInterceptor(Supplier<InternalRegistry> registry,
+			CompletedTransactionWarning warning) implements MethodInterceptor {
+
+		@Override
+		public @Nullable Object invoke(MethodInvocation invocation) throws Throwable {
+			if (this.registry.get().isInCompletedTransaction() && TransactionDetector.hasJoinedTransaction()) {
+				this.warning.report(invocation);
+			}
+			return invocation.proceed();
+		}
+
 	}
 
 	private record InnermostInterceptor(Supplier<ReactiveAdvice> advice) implements MethodInterceptor {

@@ -74,6 +74,13 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 		}
 	}
 
+	/** Spring ends the synchronization before it invokes the completion callbacks. */
+	static boolean isInCompletedTransaction(ContextView context) {
+		TransactionContext transaction = context.getOrDefault(TransactionContext.class, null);
+		return transaction != null && transaction.isActualTransactionActive()
+				&& transaction.getSynchronizations() == null;
+	}
+
 	/** Returns the leases that the transaction holds on any of the given keys. */
 	synchronized List<Lease> leasesOf(List<String> keys) {
 		return keys.stream().map(this.leasesByKey::get).filter(Objects::nonNull).toList();

@@ -2,8 +2,10 @@ package io.dlock.internal.reactive;
 
 import java.util.function.Predicate;
 
+import io.dlock.annotation.WithLock;
 import io.dlock.internal.aop.AdmissionAttribute;
 import io.dlock.internal.aop.AdmissionInterceptor;
+import io.dlock.internal.aop.CompletedTransactionWarning;
 import io.dlock.internal.aop.ReactiveAdvice;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
@@ -16,13 +18,20 @@ import reactor.core.publisher.Flux;
  */
 public final class ReactorAdvice implements ReactiveAdvice {
 
+	private final CompletedTransactionWarning completedTransactionWarning = new CompletedTransactionWarning();
+
 	@Override
 	public Object lock(AdmissionInterceptor interceptor, AdmissionAttribute attribute, MethodInvocation invocation) {
 		ReactiveCall call = new ReactiveCall(invocation);
 		LockedWork.Factory<Object> factory = (enclosing, admission, context) -> call
 			.toWork(interceptor.createInvocation(attribute, enclosing, admission), context);
-		return call.toReturnValue(Flux.defer(() -> LockedSubscription
-			.acquiring(interceptor.createRequest(attribute, invocation), call.isStream(), factory)));
+		return call.toReturnValue(Flux.deferContextual((context) -> {
+			if (attribute.annotationType() == WithLock.class && SubscriberContext.isInCompletedTransaction(context)) {
+				this.completedTransactionWarning.report(invocation);
+			}
+			return LockedSubscription.acquiring(interceptor.createRequest(attribute, invocation), call.isStream(),
+					factory);
+		}));
 	}
 
 	@Override

@@ -48,6 +48,11 @@ public final class SubscriberContext {
 		return SPRING_TX_PRESENT ? ReactiveTransactionLeases.of(context) : null;
 	}
 
+	/** Whether the subscriber is a callback of a transaction that has completed. */
+	static boolean isInCompletedTransaction(ContextView context) {
+		return SPRING_TX_PRESENT && ReactiveTransactionLeases.isInCompletedTransaction(context);
+	}
+
 	/** Lets a transaction that has begun inside the innermost call keep its locks. */
 	static void joinOwnTransaction(ContextView context, CallContext call) {
 		ReactiveTransactionLeases transaction = transaction(context);

@@ -263,6 +263,11 @@ final class ThreadLeases {
 		return binding != null && binding.isActive();
 	}
 
+	boolean isInCompletedTransaction() {
+		TransactionBinding binding = this.transactionBinding;
+		return binding != null && binding.isInCompletedTransaction();
+	}
+
 	@SuppressWarnings("unchecked") // Only bindToTransaction() binds leases.
 	private List<HeldLease> transactionLeases() {
 		TransactionBinding binding = this.transactionBinding;

@@ -26,6 +26,12 @@ public interface TransactionBinding {
 	 */
 	boolean isActive();
 
+	/**
+	 * Returns whether the thread's innermost transaction has committed or rolled back,
+	 * and is running its callbacks.
+	 */
+	boolean isInCompletedTransaction();
+
 	/** Returns the leases that are bound to the thread's transactions. */
 	List<TransactionalLease> boundLeases();
 

@@ -116,6 +116,18 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 	}
 
 	@Override
+	public boolean isInCompletedTransaction() {
+		boolean completed = false;
+		for (TransactionState state : this.transactions.get()) {
+			// A scope that only joins a transaction has no execution.
+			if (state.execution != null && !state.isCompleted()) {
+				completed = state.phase != Phase.ACTIVE;
+			}
+		}
+		return completed;
+	}
+
+	@Override
 	public List<TransactionalLease> boundLeases() {
 		List<TransactionalLease> leases = new ArrayList<>();
 		for (TransactionState state : this.transactions.get()) {

@@ -15,6 +15,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
+import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
@@ -106,6 +107,17 @@ class ReactiveTransactionCallbackTests {
 			.withNoCause();
 		assertThat(rejection).isCompletedWithValueMatching(StaleLockException.class::isInstance);
 		assertThat(this.transactions.outcomes).containsExactly("commit", "rollback");
+	}
+
+	@ParameterizedTest
+	@EnumSource(names = { "AFTER_COMMIT", "AFTER_COMPLETION" })
+	void writingMethodThatJoinsCompletedTransactionIsReportedOnce(Callback callback, CapturedOutput output) {
+		this.seats.inNewTransaction(this.booking.then(callback.register(this.seats.requiresNew()))).block();
+		this.seats.inNewTransaction(callback.register(this.seats.readOnly())).block();
+		this.seats.inNewTransaction(callback.register(this.seats.inNewTransaction(this.booking))).block();
+		assertThat(output).doesNotContain("already completed");
+		this.seats.inNewTransaction(callback.register(this.booking)).repeat(1).blockLast();
+		assertThat(output).containsOnlyOnce("Seats.book' joined a transaction that had already completed");
 	}
 
 	enum Callback {
