@@ -1,6 +1,7 @@
 package io.dlock.internal.reactive;
 
 import java.time.Duration;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 
@@ -25,6 +26,7 @@ import org.springframework.transaction.reactive.TransactionSynchronization;
 import org.springframework.transaction.reactive.TransactionSynchronizationManager;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.awaitility.Awaitility.await;
 
@@ -83,6 +85,16 @@ class ReactiveTransactionCallbackTests {
 		await().during(Duration.ofMillis(400)).until(() -> this.context.isHeld("seat"));
 		this.transactions.completion.complete(null);
 		result.join();
+	}
+
+	/** The cancellation arrives between the end of the work and the commit. */
+	@Test
+	void resumedTransactionRollsBackIfCancellationHasReleasedItsLock() {
+		Mono<Void> cancellation = Mono
+			.deferContextual((subscriber) -> Mono.fromRunnable(ReactiveTransactionLeases.of(subscriber)::onOwnerEnded));
+		assertThatExceptionOfType(CancellationException.class)
+			.isThrownBy(this.seats.book(this.seats.inNewTransaction(Mono.empty()).then(cancellation))::block);
+		assertThat(this.transactions.outcomes).containsExactly("commit", "rollback");
 	}
 
 	@Test
