@@ -9,6 +9,7 @@ import javax.net.ssl.SSLParameters;
 
 import io.dlock.LockRegistry;
 import io.dlock.LockStoreUnavailableException;
+import io.dlock.internal.diagnostics.RedisAddressBeans;
 import io.dlock.internal.store.LockStore;
 import io.dlock.testing.BootAutoConfiguration;
 import io.lettuce.core.ClientOptions;
