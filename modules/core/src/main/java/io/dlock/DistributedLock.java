@@ -84,9 +84,10 @@ import org.jspecify.annotations.Nullable;
  * lock throws {@link LockStoreUnavailableException} once the store has been unavailable
  * for one TTL. A method with a timeout, or one that does not wait, throws it earlier:
  * when its timeout has elapsed and the store has not responded for
- * {@code dlock.command-timeout}. A failure that retries cannot fix is thrown immediately.
- * If the application context is stopped or closed, the methods throw
- * {@link LockRegistryClosedException}.
+ * {@code dlock.command-timeout}. That time does not begin while the first connection
+ * attempt is running, for up to 30 seconds after startup. A failure that retries cannot
+ * fix is thrown immediately. If the application context is stopped or closed, the methods
+ * throw {@link LockRegistryClosedException}.
  * <p>
  * A caller whose wait times out first leaves the store's queue. If the store stops
  * responding at that moment, the call returns up to {@code dlock.command-timeout} late.

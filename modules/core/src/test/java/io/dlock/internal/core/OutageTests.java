@@ -61,7 +61,7 @@ class OutageTests {
 				SameThreadExecutor::new);
 		starting.start();
 		CompletableFuture<Optional<Lease>> waiter = starting.obtain("a").tryAcquireAsync();
-		time.advance(Duration.ofSeconds(connectFails ? 1 : 11));
+		time.advance(Duration.ofSeconds(connectFails ? 1 : 31));
 		if (connectFails) {
 			store.listener().disconnected(new IllegalStateException("It uses TLS"));
 		}
