@@ -119,9 +119,9 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 		boolean hasNodes = isCluster || this.sentinel.isSet();
 		if (this.url != null && (hasNodes || this.host != null || this.port != null)) {
 			throw RedisUrl.invalid("This property cannot be combined with dlock.host, dlock.port, dlock.sentinel.nodes"
-					+ " or dlock.cluster.nodes. Remove one of them.");
+					+ " or dlock.cluster.nodes. Remove one of them, or override it with an empty value.");
 		}
-		String reason = "This property cannot be combined with %s. Remove one of them."
+		String reason = "This property cannot be combined with %s. Remove one of them, or override it with an empty value."
 			.formatted(this.sentinel.isSet() ? "dlock.sentinel.*" : "dlock.cluster.nodes");
 		throwIf(isCluster && this.sentinel.isSet(), "cluster.nodes", String.join(",", this.cluster.nodes()), reason);
 		throwIf(hasNodes && this.host != null, "host", this.host, reason);

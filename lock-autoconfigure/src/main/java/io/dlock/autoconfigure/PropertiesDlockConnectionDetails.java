@@ -64,7 +64,8 @@ record PropertiesDlockConnectionDetails(DlockProperties properties,
 	/** Returns a setting that can be either in the URL or in a separate property. */
 	private static <T> @Nullable T either(String name, @Nullable T inUrl, @Nullable T inProperty) {
 		if (inUrl != null && inProperty != null && !inUrl.equals(inProperty)) {
-			throw RedisUrl.invalid("The " + name + " in the URL differs from dlock." + name + ". Remove one of them.");
+			throw RedisUrl.invalid("The " + name + " in the URL differs from dlock." + name
+					+ ". Remove one of them, or override the property with an empty value.");
 		}
 		return (inUrl != null) ? inUrl : inProperty;
 	}

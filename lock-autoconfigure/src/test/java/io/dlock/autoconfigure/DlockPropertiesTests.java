@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
@@ -23,6 +24,7 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.core.env.Environment;
+import org.springframework.core.env.MapPropertySource;
 import org.springframework.core.env.StandardEnvironment;
 import org.springframework.core.io.UrlResource;
 import org.springframework.core.io.support.SpringFactoriesLoader;
@@ -52,6 +54,17 @@ class DlockPropertiesTests {
 				"dlock.sentinel.username=");
 	}
 
+	@ParameterizedTest
+	@ValueSource(strings = { "dlock.sentinel.nodes=b:1", "dlock.cluster.nodes=b:1", "dlock.url=redis://b" })
+	void emptyValuesOverrideDefaultAddress(String address) {
+		ApplicationContextRunner profile = this.contexts.withPropertyValues(address)
+			.withInitializer((context) -> context.getEnvironment()
+				.getPropertySources()
+				.addLast(new MapPropertySource("defaults", Map.of("dlock.host", "a", "dlock.port", "1"))));
+		profile.run((context) -> assertThat(context).getFailure().hasStackTraceContaining("an empty value"));
+		profile.withPropertyValues("dlock.host=", "dlock.port=").run((context) -> assertThat(context).hasNotFailed());
+	}
+
 	@Test
 	void sslBundleEnablesTlsUnlessDisabled() {
 		bind((properties) -> assertThat(properties.ssl().isEnabled()).isTrue(), "dlock.ssl.bundle=redis");
@@ -72,10 +85,10 @@ class DlockPropertiesTests {
 	@ParameterizedTest
 	@CsvSource(delimiter = '|', quoteCharacter = '"',
 			textBlock = """
-					dlock.host=a dlock.sentinel.nodes=b:26379 | dlock.host | a | This property cannot be combined with dlock.sentinel.*. Remove one of them.
-					dlock.port=1 dlock.sentinel.nodes=b:26379 | dlock.port | 1 | This property cannot be combined with dlock.sentinel.*. Remove one of them.
-					dlock.host=a dlock.cluster.nodes=b:1 | dlock.host | a | This property cannot be combined with dlock.cluster.nodes. Remove one of them.
-					dlock.sentinel.nodes=a:1 dlock.cluster.nodes=b:1 | dlock.cluster.nodes | b:1 | This property cannot be combined with dlock.sentinel.*. Remove one of them.
+					dlock.host=a dlock.sentinel.nodes=b:26379 | dlock.host | a | This property cannot be combined with dlock.sentinel.*. Remove one of them, or override it with an empty value.
+					dlock.port=1 dlock.sentinel.nodes=b:26379 | dlock.port | 1 | This property cannot be combined with dlock.sentinel.*. Remove one of them, or override it with an empty value.
+					dlock.host=a dlock.cluster.nodes=b:1 | dlock.host | a | This property cannot be combined with dlock.cluster.nodes. Remove one of them, or override it with an empty value.
+					dlock.sentinel.nodes=a:1 dlock.cluster.nodes=b:1 | dlock.cluster.nodes | b:1 | This property cannot be combined with dlock.sentinel.*. Remove one of them, or override it with an empty value.
 					dlock.cluster.nodes=a:1 dlock.database=1 | dlock.database | 1 | Redis Cluster supports only database 0. Remove this property or dlock.cluster.nodes.
 					dlock.sentinel.master=mymaster | dlock.sentinel.nodes | "" | At least one sentinel node is required when dlock.sentinel.master is set.
 					dlock.host=a:6379 | dlock.host | a:6379 | The value must be a host name or an IP address. Use dlock.port to set the port.

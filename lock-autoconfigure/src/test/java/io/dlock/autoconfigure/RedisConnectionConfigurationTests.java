@@ -355,6 +355,14 @@ class RedisConnectionConfigurationTests {
 			.run((context) -> assertThat(factory(context).getPort()).isEqualTo(2));
 	}
 
+	@Test
+	void connectionFailureNamesDefaultUserWhenUrlHasOnlyPassword() {
+		this.withApplicationRedis.withPropertyValues(NOWHERE, "spring.data.redis.url=rediss://:secret@127.0.0.1:2")
+			.run((context) -> assertThatExceptionOfType(LockStoreUnavailableException.class)
+				.isThrownBy(() -> context.getBean(LockRegistry.class).obtain("adm").tryLock())
+				.withMessageContaining("127.0.0.1:2, database 0, as user default,"));
+	}
+
 	/** The application may be able to connect while dlock is not. */
 	@Test
 	void connectionFailureDescribesApplicationConnection() {

@@ -17,6 +17,7 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.util.StringUtils;
 
 /**
  * Inspects and describes connection factories, both dlock's and the application's.
@@ -116,7 +117,7 @@ public final class ConnectionFactories {
 	private static String describeConnection(LettuceConnectionFactory factory) {
 		String user = RedisConfiguration.getUsernameOrElse(configuration(factory), () -> null);
 		return "%s, database %s, as user %s, with%s TLS".formatted(description(factory), factory.getDatabase(),
-				Objects.requireNonNullElse(user, "default"), factory.isUseSsl() ? "" : "out");
+				StringUtils.hasText(user) ? user : "default", factory.isUseSsl() ? "" : "out");
 	}
 
 	public static String description(LettuceConnectionFactory factory) {
