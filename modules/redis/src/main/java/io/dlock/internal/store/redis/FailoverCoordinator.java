@@ -10,7 +10,6 @@ import io.dlock.internal.store.StoreTimer;
 import io.dlock.internal.store.redis.client.RedisErrors;
 import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
 import io.dlock.internal.store.redis.sentinel.SentinelMonitor;
-import io.lettuce.core.RedisURI;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,6 +43,9 @@ final class FailoverCoordinator {
 	/** The latest connections, which may have been lost. Null until the first connect. */
 	private volatile @Nullable Target target;
 
+	/** The master of the latest connection attempt. Null until the first one. */
+	private volatile @Nullable SentinelMaster attempted;
+
 	/** Confined to the connector thread. */
 	private Phase phase = Phase.STARTING;
 
@@ -65,8 +67,13 @@ final class FailoverCoordinator {
 		disconnectIfMasterReplaced(); // Ends a wait in prepare().
 	}
 
-	/** Abandons the latest connections if their server is no longer the master. */
+	/** Abandons the latest attempt and connections unless they lead to the master. */
 	private void disconnectIfMasterReplaced() {
+		// A stop lets an attempt finish, because Lettuce would otherwise log errors.
+		SentinelMaster master = this.attempted;
+		if (master != null && this.monitor.isReplaced(master.configuration())) {
+			master.replaced().complete("the sentinels replaced the master at " + master.configuration().address());
+		}
 		Target latest = this.target;
 		if (latest != null && !this.monitor.isMaster(latest.master())) {
 			latest.connections().abandon("the sentinels replaced the master at " + latest.master().address());
@@ -79,8 +86,12 @@ final class FailoverCoordinator {
 		return this.monitor.awaitMaster();
 	}
 
-	RedisURI uri(MasterConfiguration selected) {
-		return this.monitor.uri(selected);
+	/** Begins a connection attempt, which ends as soon as its master is replaced. */
+	SentinelMaster beginAttempt(MasterConfiguration selected) {
+		SentinelMaster master = new SentinelMaster(selected, this.monitor.uri(selected), new CompletableFuture<>());
+		this.attempted = master;
+		disconnectIfMasterReplaced(); // A poller may have missed the new attempt.
+		return master;
 	}
 
 	/**
@@ -172,8 +183,17 @@ final class FailoverCoordinator {
 		return step;
 	}
 
+	/**
+	 * Translates a failure to reach a master, which the sentinels may no longer report.
+	 */
+	Throwable translateUnreachable(Throwable failure, MasterConfiguration master) {
+		String reports = this.monitor.describeContraryReports(master);
+		return (reports != null) ? RedisErrors.translateUnreportedMaster(failure, master.address(), reports)
+				: RedisErrors.translateUnreachableMaster(failure, master.address(), hasReached(master));
+	}
+
 	/** Returns whether the latest connections were opened to the given server. */
-	boolean hasReached(MasterConfiguration server) {
+	private boolean hasReached(MasterConfiguration server) {
 		Target latest = this.target;
 		return latest != null && latest.master().hasSameAddress(server);
 	}

@@ -11,11 +11,11 @@ import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.StoreTimer;
 import io.dlock.internal.store.redis.client.ConnectionFactories;
 import io.dlock.internal.store.redis.client.RedisErrors;
+import io.dlock.internal.store.redis.client.UnsentCommandDiscarder;
 import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
 import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisConnectionException;
-import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
 import org.jspecify.annotations.Nullable;
 
@@ -42,6 +42,9 @@ final class RedisConnector {
 	 * cannot start a thread for the connection.
 	 */
 	private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(10);
+
+	/** Longer, because loading the client takes 21 seconds with 100 millicores. */
+	private static final Duration FIRST_ATTEMPT_TIMEOUT = Duration.ofSeconds(30);
 
 	/**
 	 * Covers a connection attempt that is in progress. The first one also loads the
@@ -81,6 +84,8 @@ final class RedisConnector {
 	// The remaining fields are confined to the connector thread.
 
 	private final String addressHint;
+
+	private final UnsentCommandDiscarder discarder = new UnsentCommandDiscarder();
 
 	private long acquireNotBeforeNanos = System.nanoTime() - ConnectionSet.RENEWAL_HEAD_START_NANOS;
 
@@ -191,6 +196,7 @@ final class RedisConnector {
 			}
 		}
 		finally {
+			this.discarder.detach();
 			this.timer.close();
 		}
 	}
@@ -265,7 +271,10 @@ final class RedisConnector {
 		}
 		catch (RuntimeException | Error ex) {
 			if (!opened && this.failover != null && master != null && RedisErrors.isUnreachable(ex)) {
-				return RedisErrors.translateUnreachableMaster(ex, master.address(), this.failover.hasReached(master));
+				return this.failover.translateUnreachable(ex, master);
+			}
+			if (master != null && RedisErrors.isHostNameMismatch(ex)) {
+				return RedisErrors.translateMisnamedMaster(ex);
 			}
 			return translate(ex);
 		}
@@ -273,8 +282,9 @@ final class RedisConnector {
 
 	private ConnectionSet openWithTimeout(@Nullable MasterConfiguration master) {
 		CompletableFuture<Void> attempt = new CompletableFuture<>();
+		Duration margin = (this.failure == null) ? FIRST_ATTEMPT_TIMEOUT : ATTEMPT_TIMEOUT;
 		// An attempt consists of up to five handshakes, two of which discover a cluster.
-		Duration limit = ATTEMPT_TIMEOUT.plus(ConnectionFactories.connectTimeout(this.factory).multipliedBy(5));
+		Duration limit = margin.plus(ConnectionFactories.connectTimeout(this.factory).multipliedBy(5));
 		CompletableFuture<Void> unused = this.timer.withTimeout(attempt, limit).exceptionally((timeout) -> {
 			this.thread.interrupt();
 			return null;
@@ -289,14 +299,15 @@ final class RedisConnector {
 
 	private ConnectionSet open(@Nullable MasterConfiguration master) {
 		AbstractRedisClient client = this.factory.getRequiredNativeClient();
+		this.discarder.attachTo(client);
 		NotificationDispatcher dispatcher = new NotificationDispatcher(this.settings.keys(), this.instanceId,
 				this.listener);
 		Duration timeout = this.factory.getClientConfiguration().getCommandTimeout();
 		if (client instanceof RedisClusterClient clusterClient) {
 			return new ClusterConnections(this.timer, clusterClient, this.settings, timeout, dispatcher);
 		}
-		RedisURI uri = (this.failover != null && master != null) ? this.failover.uri(master) : null;
-		return new ServerConnections(this.timer, (RedisClient) client, uri, this.settings, timeout, dispatcher);
+		SentinelMaster target = (this.failover != null && master != null) ? this.failover.beginAttempt(master) : null;
+		return new ServerConnections(this.timer, (RedisClient) client, target, this.settings, timeout, dispatcher);
 	}
 
 	/**

@@ -6,7 +6,7 @@ import org.springframework.aot.hint.RuntimeHints;
 import org.springframework.aot.hint.RuntimeHintsRegistrar;
 import org.springframework.aot.hint.TypeReference;
 
-/** Registers the scripts, and the field that {@code ConnectionFactories} reads. */
+/** Registers the scripts, and the fields that are read reflectively. */
 class RedisRuntimeHints implements RuntimeHintsRegistrar {
 
 	@Override
@@ -14,6 +14,8 @@ class RedisRuntimeHints implements RuntimeHintsRegistrar {
 		hints.resources().registerPattern("io/dlock/internal/store/redis/*.lua");
 		String factory = "org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory";
 		hints.reflection().registerType(TypeReference.of(factory), (type) -> type.withField("configuration"));
+		String client = "io.lettuce.core.AbstractRedisClient";
+		hints.reflection().registerType(TypeReference.of(client), (type) -> type.withField("channels"));
 	}
 
 }

@@ -10,7 +10,6 @@ import io.dlock.internal.store.StoreTimer;
 import io.lettuce.core.RedisChannelHandler;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisConnectionStateListener;
-import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.codec.StringCodec;
@@ -31,19 +30,22 @@ final class ServerConnections extends ConnectionSet {
 
 	/**
 	 * Opens the connections, blocking until they are established.
-	 * @param uri the server to connect to, or {@code null} for the client's default
+	 * @param master the server to connect to, or {@code null} for the client's default
 	 */
-	ServerConnections(StoreTimer timer, RedisClient client, @Nullable RedisURI uri, RedisStoreSettings settings,
-			Duration commandTimeout, NotificationDispatcher dispatcher) {
-		super(timer, commandTimeout, () -> connectPubSub(client, uri), dispatcher);
+	ServerConnections(StoreTimer timer, RedisClient client, @Nullable SentinelMaster master,
+			RedisStoreSettings settings, Duration commandTimeout, NotificationDispatcher dispatcher) {
+		super(timer, commandTimeout, () -> connectPubSub(client, master), dispatcher);
 		try {
-			this.connection = connect(client, uri);
+			this.connection = connect(client, master);
 			this.replicationBarrier = (settings.minAcks() > 0)
-					? new ReplicationBarrier(timer, connect(client, uri), settings, timeout()) : null;
+					? new ReplicationBarrier(timer, connect(client, master), settings, timeout()) : null;
 		}
 		catch (RuntimeException | Error ex) {
 			close();
 			throw ex;
+		}
+		if (master != null) {
+			CompletableFuture<Void> unused = master.replaced().thenAccept(this::abandon);
 		}
 		addListener(new RedisConnectionStateListener() {
 
@@ -56,12 +58,14 @@ final class ServerConnections extends ConnectionSet {
 	}
 
 	private static StatefulRedisPubSubConnection<String, String> connectPubSub(RedisClient client,
-			@Nullable RedisURI uri) {
-		return (uri != null) ? client.connectPubSub(StringCodec.UTF8, uri) : client.connectPubSub(StringCodec.UTF8);
+			@Nullable SentinelMaster master) {
+		return (master != null) ? master.connect((uri) -> client.connectPubSubAsync(StringCodec.UTF8, uri))
+				: client.connectPubSub(StringCodec.UTF8);
 	}
 
-	private StatefulRedisConnection<String, String> connect(RedisClient client, @Nullable RedisURI uri) {
-		return register((uri != null) ? client.connect(StringCodec.UTF8, uri) : client.connect(StringCodec.UTF8));
+	private StatefulRedisConnection<String, String> connect(RedisClient client, @Nullable SentinelMaster master) {
+		return register((master != null) ? master.connect((uri) -> client.connectAsync(StringCodec.UTF8, uri))
+				: client.connect(StringCodec.UTF8));
 	}
 
 	@Override

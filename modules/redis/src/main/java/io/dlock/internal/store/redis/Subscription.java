@@ -130,7 +130,7 @@ final class Subscription {
 			return;
 		}
 		try {
-			this.owner.withTimeout(current.async().subscribe(channel).toCompletableFuture()).join();
+			this.owner.await(this.owner.withTimeout(current.async().subscribe(channel).toCompletableFuture()));
 			this.subscribeError = null;
 		}
 		catch (CompletionException ex) {

@@ -13,8 +13,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.mockito.BDDMockito.given;
 import static org.mockito.Mockito.CALLS_REAL_METHODS;
+import static org.mockito.Mockito.RETURNS_DEEP_STUBS;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.withSettings;
 
@@ -29,6 +31,21 @@ class ConnectionSetTests {
 	@AfterEach
 	void closeTimer() {
 		this.timer.close();
+	}
+
+	/** The server may vanish between the handshake and the subscription. */
+	@Test
+	void abandonEndsWaitForSubscription() {
+		StatefulRedisPubSubConnection<String, String> pubSub = mock(RETURNS_DEEP_STUBS);
+		ConnectionSet connections = mock(ConnectionSet.class,
+				withSettings().useConstructor(this.timer, Duration.ofMinutes(1), (Supplier<?>) () -> pubSub, null)
+					.defaultAnswer(CALLS_REAL_METHODS));
+		given(pubSub.async().subscribe("channel").toCompletableFuture()).willAnswer((invocation) -> {
+			connections.abandon("the master was replaced");
+			return new CompletableFuture<>();
+		});
+		assertThatThrownBy(() -> connections.subscribe("channel", "key"))
+			.hasRootCauseMessage("the master was replaced");
 	}
 
 	@Test

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 
 import com.sun.net.httpserver.HttpServer;
@@ -32,6 +33,7 @@ import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisAsyncCommandsImpl;
 import io.lettuce.core.RedisClient;
+import io.lettuce.core.SocketOptions;
 import io.lettuce.core.TimeoutOptions;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
@@ -445,6 +447,25 @@ class ConnectionTests extends RedisTestSupport {
 			awaitCleanup();
 			assertThat(listener.connections()).isEmpty();
 		}
+	}
+
+	/** With this connect timeout, any later attempt is interrupted after 10 seconds. */
+	@Test
+	@Tag("slow")
+	void slowFirstAttemptIsNotInterrupted() {
+		CompletableFuture<Void> classesLoaded = new CompletableFuture<>();
+		LettuceConnectionFactory slow = spy(this.factory);
+		SocketOptions socket = SocketOptions.builder().connectTimeout(Duration.ofMillis(1)).build();
+		doAnswer((call) -> LettuceClientConfiguration.builder()
+			.clientOptions(ClientOptions.builder().socketOptions(socket).build())
+			.build()).when(slow).getClientConfiguration();
+		doAnswer((call) -> {
+			classesLoaded.get(); // An interrupt ends the connector thread.
+			return call.callRealMethod();
+		}).when(slow).getRequiredNativeClient();
+		RecordingListener listener = startStore(store(slow));
+		classesLoaded.completeOnTimeout(null, 11, TimeUnit.SECONDS).join();
+		awaitConnected(listener);
 	}
 
 	/** Netty logs errors if the client is shut down while it is opening a connection. */

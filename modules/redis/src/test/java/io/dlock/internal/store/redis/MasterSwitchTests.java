@@ -482,7 +482,8 @@ class MasterSwitchTests extends RedisTestSupport {
 	void unreachableMasterIsAttributedToSentinels() {
 		this.server.kill();
 		assertThat(startAndAwaitFailure(sentinelStore()))
-			.hasMessageContainingAll("sentinels supplied the address " + this.server.address(), "replica-announce-ip");
+			.hasMessageContainingAll("sentinels supplied the address " + this.server.address(), "replica-announce-ip")
+			.hasMessageNotContainingAny("Exception", "null");
 	}
 
 	@Test
@@ -504,6 +505,21 @@ class MasterSwitchTests extends RedisTestSupport {
 		assertThat(causes.toString()).doesNotContain("replica-announce-ip");
 		announceFailover(0, 1, 2);
 		await().untilAsserted(() -> assertThat(causes.toString()).contains("replica-announce-ip"));
+	}
+
+	@Test
+	@Tag("slow")
+	void unreachableMasterIsNotAttributedToSentinelsThatReportAnother() {
+		List<Throwable> causes = connect("a").listener().causes();
+		try (RedisServer stray = startStraySentinel()) {
+			this.sentinels.get(0).routeTo(stray);
+			this.lagging.kill();
+			this.server.kill();
+			await().until(() -> !causes.isEmpty());
+			await().untilAsserted(() -> assertThat(causes.get(causes.size() - 1))
+				.hasMessageContainingAll("no sentinel reports", "reports " + this.promoted.address())
+				.hasMessageNotContaining("supplied"));
+		}
 	}
 
 	/** Starts a sentinel that names the other master with the current epoch. */

@@ -1,6 +1,7 @@
 package io.dlock.internal.store.redis;
 
 import io.dlock.testing.BootCompatibility;
+import io.lettuce.core.AbstractRedisClient;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -24,6 +25,11 @@ class RedisRuntimeHintsTests {
 	void scriptsAreIncluded() {
 		assertThat(RuntimeHintsPredicates.resource().forResource("io/dlock/internal/store/redis/acquire.lua"))
 			.accepts(this.hints);
+	}
+
+	@Test
+	void channelsOfClientAreReadable() {
+		assertThat(BootCompatibility.hintForFieldAccess(AbstractRedisClient.class, "channels")).accepts(this.hints);
 	}
 
 	@Test

@@ -49,7 +49,8 @@ public final class RedisErrors {
 					"the server does not use TLS on this port. Configure its TLS port, or set dlock.ssl.enabled to false"),
 			Remedy.always("PKIX|certificate|No (subject|name)|fatal alert",
 					"set dlock.ssl.bundle to a bundle that matches the server's certificate, and use the host name"
-							+ " in that certificate"),
+							+ " in that certificate. If you cannot, replace the dlock.* address with spring.data.redis.url,"
+							+ " and set the verify mode in a LettuceClientConfigurationBuilderCustomizer"),
 			Remedy.forSetup("SUBSCRIBE failed",
 					"if this is a proxy that does not support the command, set dlock.host to Redis itself"),
 			Remedy.forSetup("first byte: ",
@@ -64,6 +65,8 @@ public final class RedisErrors {
 							+ " Increase dlock.connect-timeout and dlock.command-timeout"));
 
 	private static final Pattern ACCESS_DENIED = Pattern.compile("\\b(WRONGPASS|NOAUTH|NOPERM)\\b");
+
+	private static final Pattern HOST_NAME_MISMATCH = Pattern.compile("No (subject alternative|name matching)");
 
 	/** A port forwarder accepts connections even if it cannot reach the server. */
 	private static final Pattern NO_RESPONSE = Pattern
@@ -132,6 +135,30 @@ public final class RedisErrors {
 						+ " within dlock.connect-timeout. Check 'sentinel monitor' and 'sentinel announce-hostnames' on the"
 						+ " sentinels, and replica-announce-ip and replica-announce-port on the Redis servers";
 		return connectionFailure(describe(cause) + ": the sentinels supplied the address " + address + advice, cause);
+	}
+
+	/**
+	 * Translates a failure to reach a master that the sentinels no longer announce.
+	 * @param reports what each sentinel reports instead
+	 */
+	public static Throwable translateUnreportedMaster(Throwable failure, String address, String reports) {
+		Throwable cause = unwrap(failure);
+		return connectionFailure("%s: no sentinel reports the last known master %s any longer (%s)"
+			.formatted(describe(cause), address, reports), cause);
+	}
+
+	/** Returns whether the server's certificate was issued for another host. */
+	public static boolean isHostNameMismatch(Throwable failure) {
+		return HOST_NAME_MISMATCH.matcher(describe(failure)).find();
+	}
+
+	/** Translates a mismatch between a master's certificate and its announced address. */
+	public static Throwable translateMisnamedMaster(Throwable failure) {
+		Throwable cause = unwrap(failure);
+		String advice = "the sentinels must announce a host name that is in the master's certificate. Set"
+				+ " replica-announce-ip on every Redis server to its host name. On the sentinels, enable"
+				+ " resolve-hostnames and announce-hostnames, and use a host name in 'sentinel monitor'";
+		return connectionFailure(describe(cause) + ": " + advice, cause);
 	}
 
 	/** Omits Lettuce's exceptions as causes, because they may contain a password. */
@@ -207,6 +234,8 @@ public final class RedisErrors {
 	/** Includes suppressed exceptions, where Lettuce puts the errors of single nodes. */
 	private static Stream<Throwable> causes(Throwable failure) {
 		return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
+			// A wrapper only repeats its cause, and collects errors of Lettuce's cleanup.
+			.filter((cause) -> !(cause instanceof CompletionException && cause.getCause() != null))
 			.flatMap((cause) -> Stream.concat(Stream.of(cause), Stream.of(cause.getSuppressed())));
 	}
 

@@ -209,6 +209,11 @@ final class MasterSelector {
 		return freshReports(now).stream().anyMatch((report) -> !isSelected(report.master()));
 	}
 
+	/** Returns whether sentinels respond, but none of them reports the given server. */
+	boolean isContradicted(MasterConfiguration server, long now) {
+		return !freshReports(now).isEmpty() && countSupporters(server, now) == 0;
+	}
+
 	/** Returns what a sentinel reports, or {@code null} if it is silent. */
 	@Nullable MasterConfiguration reportOf(String sentinel, long now) {
 		Report report = this.reports.get(sentinel);

@@ -223,8 +223,9 @@ public final class SentinelMonitor {
 	private void warnOfUnlistedSentinels(int sentinels) {
 		if (sentinels > this.pollers.size() && this.unlistedSentinelsLogged.compareAndSet(false, true)) {
 			logger.warn("{} sentinels monitor the master, but this instance polls only {}, so it can miss a failover "
-					+ "and grant a lock twice. List each sentinel by its own address, not that of a load balancer, in "
-					+ "dlock.sentinel.nodes or spring.data.redis.sentinel.nodes. If the count includes sentinels "
+					+ "and grant a lock twice. List each sentinel by its own address, not by a load balancer or "
+					+ "a DNS name that several of them share, in dlock.sentinel.nodes or "
+					+ "spring.data.redis.sentinel.nodes. If the count includes sentinels "
 					+ "that no longer exist, run SENTINEL RESET", sentinels, this.pollers.size());
 		}
 	}
@@ -278,6 +279,32 @@ public final class SentinelMonitor {
 		this.lock.lock();
 		try {
 			return !this.stopped && this.selector.isSelected(server);
+		}
+		finally {
+			this.lock.unlock();
+		}
+	}
+
+	/** Returns whether another server has been selected, even if the store is stopped. */
+	public boolean isReplaced(MasterConfiguration server) {
+		this.lock.lock();
+		try {
+			return !this.selector.isSelected(server);
+		}
+		finally {
+			this.lock.unlock();
+		}
+	}
+
+	/**
+	 * Describes the reports if all responding sentinels name other servers than the given
+	 * one, and otherwise returns {@code null}.
+	 */
+	public @Nullable String describeContraryReports(MasterConfiguration server) {
+		this.lock.lock();
+		try {
+			long now = System.nanoTime();
+			return this.selector.isContradicted(server, now) ? describeReports(now) : null;
 		}
 		finally {
 			this.lock.unlock();

@@ -104,6 +104,14 @@ class RedisErrorsTests {
 		assertThat(RedisErrors.isAccessDenied(failure)).isTrue();
 	}
 
+	@ParameterizedTest
+	@ValueSource(strings = { "PKIX path building failed", "No subject alternative DNS name matching a found" })
+	void rejectedCertificateSuggestsClientOfApplication(String error) {
+		assertThat(RedisErrors.translateConnectFailure(new RedisConnectionException(error), ""))
+			.hasMessageContainingAll("dlock.ssl.bundle", "spring.data.redis.url",
+					"LettuceClientConfigurationBuilderCustomizer");
+	}
+
 	@Test
 	void translateKeepsUnknownError() {
 		String unknown = "ERR Error running script (call to f_" + SCRIPT
