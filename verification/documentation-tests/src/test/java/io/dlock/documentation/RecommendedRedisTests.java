@@ -73,7 +73,8 @@ class RecommendedRedisTests {
 	private boolean starts(String configuration) throws IOException {
 		int port = PortAllocator.freePort();
 		// The sentinel must not discover a Redis that happens to use the default port.
-		String text = configuration.replace(" 6379 ", " " + PortAllocator.freePort() + " ")
+		String text = configuration.replace("redis-1.example.com", "localhost")
+			.replaceAll(" (6379|6380) ", " " + PortAllocator.freePort() + " ")
 				+ "\nport %d\nbind 127.0.0.1\ndir %s\n".formatted(port, this.folder);
 		Path file = Files.writeString(this.folder.resolve("redis.conf"), text);
 		List<String> command = new ArrayList<>(List.of(RedisServer.executable().toString(), file.toString()));
