@@ -203,6 +203,7 @@ public final class DlockAutoConfiguration {
 	/** Joins the configured elections, but only in the context that owns the registry. */
 	@Bean
 	@ConditionalOnBean(value = LockEngine.class, search = SearchStrategy.CURRENT)
+	@Lazy(false)
 	ApplicationListener<ApplicationReadyEvent> dlockLeaderElections(ConfigurableApplicationContext context,
 			LockEngine engine, DlockProperties properties) {
 		ApplicationListener<ApplicationReadyEvent> listener = (event) -> {

@@ -145,12 +145,13 @@ class UnaffectedApplicationTests {
 	}
 
 	/** Such a listener may run the application's main loop, and never return. */
-	@Test
-	void electionsAndWorkersStartBeforeEventListenerMethods() {
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void electionsAndWorkersStartBeforeEventListenerMethods(boolean lazy) {
 		for (String mode : List.of(WITHOUT_DLOCK, WITH_DLOCK)) {
 			try (ConfigurableApplicationContext context = TestApplication
 				.builder(DlockAutoConfiguration.class, Importer.class, BlockingListener.class)
-				.run(mode, "--dlock.leader-election.keys=imports")) {
+				.run(mode, "--dlock.leader-election.keys=imports", "--spring.main.lazy-initialization=" + lazy)) {
 				assertThat(context.getBean(BlockingListener.class).returned).isTrue();
 			}
 		}
