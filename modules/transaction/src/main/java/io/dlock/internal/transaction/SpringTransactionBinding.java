@@ -160,6 +160,23 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 		String name = TransactionSynchronizationManager.getCurrentTransactionName();
 		this.leaseUseListener.accept(lease, (name != null) ? name : "");
 		TransactionState state = currentState();
+		// JTA transactions are not fenced, and their connections reject the local
+		// rollback that can follow the query.
+		if (!isManagedBy("org.springframework.transaction.jta.", state.execution)) {
+			readBaseline(lease, state);
+		}
+		state.handles.put(lease, handle);
+	}
+
+	/**
+	 * Identifies a manager by its package, since some transaction classes are private.
+	 */
+	private static boolean isManagedBy(String packagePrefix, @Nullable TransactionExecution transaction) {
+		return transaction instanceof DefaultTransactionStatus status
+				&& status.getTransaction().getClass().getName().startsWith(packagePrefix);
+	}
+
+	private void readBaseline(TransactionalLease lease, TransactionState state) {
 		boolean mayBorrow = mayBorrowConnection(TransactionSynchronizationManager.isCurrentTransactionReadOnly(),
 				state);
 		forEachFence((fence) -> {
@@ -168,7 +185,6 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 				state.missedBaseline = missedBaseline;
 			}
 		});
-		state.handles.put(lease, handle);
 	}
 
 	/**
@@ -314,8 +330,8 @@ public final class SpringTransactionBinding implements TransactionBinding, Trans
 
 	private static void flushEntities(DefaultTransactionStatus status) {
 		// Other managers, such as those for JTA and JDBC, would flush entity managers
-		// that Spring has already closed. The transaction classes are private.
-		if (!status.getTransaction().getClass().getName().startsWith("org.springframework.orm.")) {
+		// that Spring has already closed.
+		if (!isManagedBy("org.springframework.orm.", status)) {
 			return;
 		}
 		try {

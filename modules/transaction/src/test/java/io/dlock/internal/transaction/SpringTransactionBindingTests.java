@@ -141,7 +141,7 @@ class SpringTransactionBindingTests {
 		TransactionalLease lease = mock();
 		given(lease.key()).willReturn("work");
 		pay(() -> this.binding.bind(lease, handle));
-		then(handle).should().releaseAsync();
+		CompletableFuture<?> unused = then(handle).should().releaseAsync();
 		assertThat(this.admin.queryForList("SELECT id FROM payment")).hasSize(1);
 	}
 
