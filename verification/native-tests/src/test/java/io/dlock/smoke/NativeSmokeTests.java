@@ -204,6 +204,8 @@ class NativeSmokeTests {
 			await().atMost(Duration.ofMinutes(3))
 				.failFast("The application has exited", () -> !this.process.isAlive())
 				.until(() -> this.process.output().contains("Started SmokeApplication"));
+			// dlock connects in the background, which is slow on a busy machine.
+			await().until(() -> send("GET", "/actuator/health/dlock").contains("\"status\":\"UP\""));
 		}
 
 		boolean isLeader() {
