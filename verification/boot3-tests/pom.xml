@@ -19,6 +19,7 @@
 		<maven.deploy.skip>true</maven.deploy.skip>
 		<maven.source.skip>true</maven.source.skip>
 		<maven.javadoc.skip>true</maven.javadoc.skip>
+		<atomikos.version>6.0.0</atomikos.version>
 
 		<spring-boot.version>3.5.16</spring-boot.version>
 		<!-- The "boot3" profile skips the tests of all other modules. -->
@@ -161,6 +162,25 @@
 			<groupId>org.apache.commons</groupId>
 			<artifactId>commons-dbcp2</artifactId>
 			<scope>test</scope>
+		</dependency>
+		<dependency>
+			<groupId>com.atomikos</groupId>
+			<artifactId>transactions-jta</artifactId>
+			<version>${atomikos.version}</version>
+			<classifier>jakarta</classifier>
+			<scope>test</scope>
+		</dependency>
+		<dependency>
+			<groupId>com.atomikos</groupId>
+			<artifactId>transactions-jdbc</artifactId>
+			<version>${atomikos.version}</version>
+			<scope>test</scope>
+			<exclusions>
+				<exclusion>
+					<groupId>com.atomikos</groupId>
+					<artifactId>transactions-jta</artifactId>
+				</exclusion>
+			</exclusions>
 		</dependency>
 		<!-- For applications that migrate from ShedLock. -->
 		<dependency>

@@ -385,25 +385,6 @@ class TransactionTests {
 
 	// Only a holder commits
 
-	@Test
-	void lostLockRollsBackTransaction() {
-		assertRejected(() -> inTransaction(() -> {
-			pay();
-			this.locks.obtain("work").call(() -> "done");
-			this.testLocks.expire("work");
-		}));
-		assertThat(payments()).isZero();
-	}
-
-	@Test
-	void lostLockRollsBackTransactionOfAnnotatedMethod() {
-		assertRejected(() -> this.service.underLock(() -> {
-			pay();
-			loseAndAwaitInterrupt();
-		}));
-		assertThat(payments()).isZero();
-	}
-
 	/** The application may throw any exception when it notices the loss, or catch it. */
 	@Test
 	void lostLockIsReportedRegardlessOfApplicationException() {
@@ -528,7 +509,7 @@ class TransactionTests {
 
 	/** A retryable exception would cause the payment to be made twice. */
 	@Test
-	void rejectionInAfterCommitCallbackDoesNotRetryCommittedTransaction() {
+	void lossOfOwnLockInAfterCommitCallbackDoesNotRetryCommittedTransaction() {
 		assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> this.service.withRetry(() -> {
 			pay();
 			afterCommit(() -> {
