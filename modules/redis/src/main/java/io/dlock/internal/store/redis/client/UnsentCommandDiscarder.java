@@ -13,6 +13,9 @@ import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.ChannelPromise;
 import io.netty.channel.group.ChannelGroup;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 import org.springframework.beans.DirectFieldAccessor;
 
@@ -27,6 +30,11 @@ import org.springframework.beans.DirectFieldAccessor;
  */
 public final class UnsentCommandDiscarder {
 
+	private static final Logger logger = LoggerFactory.getLogger(UnsentCommandDiscarder.class);
+
+	/** Confined to the connector thread. */
+	private boolean warned;
+
 	/** Confined to the connector thread. */
 	private Runnable listenerRemoval = () -> {
 	};
@@ -36,18 +44,36 @@ public final class UnsentCommandDiscarder {
 	 */
 	public void attachTo(AbstractRedisClient client) {
 		detach();
-		// Lettuce exposes its channels only to subclasses.
-		Object channels = Objects.requireNonNull(new DirectFieldAccessor(client).getPropertyValue("channels"));
+		ChannelGroup channels = findChannels(client);
+		if (channels == null) {
+			return;
+		}
 		RedisConnectionStateListener listener = new RedisConnectionStateListener() {
 
 			@Override
 			public void onRedisConnected(RedisChannelHandler<?, ?> connection, SocketAddress address) {
-				addHandlers((ChannelGroup) channels);
+				addHandlers(channels);
 			}
 
 		};
 		client.addListener(listener);
 		this.listenerRemoval = () -> client.removeListener(listener);
+	}
+
+	/** Lettuce exposes its channels only to subclasses. */
+	private @Nullable ChannelGroup findChannels(AbstractRedisClient client) {
+		try {
+			return (ChannelGroup) Objects.requireNonNull(new DirectFieldAccessor(client).getPropertyValue("channels"));
+		}
+		catch (RuntimeException ex) {
+			if (!this.warned) {
+				this.warned = true;
+				logger.warn("Cannot access the channels of this Lettuce version, so a free lock may be unavailable for"
+						+ " one TTL after a network outage. Upgrade dlock, or use the Lettuce version that Spring Boot manages",
+						ex);
+			}
+			return null;
+		}
 	}
 
 	/** Stops covering new connections. */

@@ -18,6 +18,10 @@ import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.protocol.ProtocolVersion;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatException;
@@ -39,6 +43,17 @@ class UnsentCommandDiscarderTests {
 	@Test
 	void idleConnectionIsClosedNormally() {
 		assertThatNoException().isThrownBy(() -> closeAfter((connection) -> connection.sync().ping()));
+	}
+
+	@Test
+	@ExtendWith(OutputCaptureExtension.class)
+	void incompatibleClientIsReportedOnce(CapturedOutput output) {
+		try (RedisClient client = new IncompatibleClient()) {
+			UnsentCommandDiscarder discarder = new UnsentCommandDiscarder();
+			discarder.attachTo(client);
+			discarder.attachTo(client);
+		}
+		assertThat(output).containsOnlyOnce("Cannot access the channels");
 	}
 
 	private static void closeAfter(Consumer<StatefulRedisConnection<String, String>> action) throws Exception {
@@ -70,6 +85,13 @@ class UnsentCommandDiscarderTests {
 				}
 			}
 		}
+	}
+
+	private static final class IncompatibleClient extends RedisClient {
+
+		@SuppressWarnings({ "HidingField", "unused" }) // Read reflectively.
+		private final Object channels = new Object();
+
 	}
 
 }
