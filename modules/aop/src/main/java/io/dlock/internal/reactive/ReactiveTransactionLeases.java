@@ -36,6 +36,12 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 
 	private static final Duration COMMIT_POLL_INTERVAL = Duration.ofMillis(100);
 
+	/**
+	 * Covers the cleanup of a transaction that Spring has neither committed nor rolled
+	 * back. It restores auto-commit, which commits the writes, and has no callback.
+	 */
+	private static final Duration CLEANUP_GRACE_PERIOD = Duration.ofSeconds(1);
+
 	/** Modified under this object's monitor, which also guards the remaining fields. */
 	private final Map<String, Lease> leasesByKey = new ConcurrentHashMap<>();
 
@@ -162,7 +168,7 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 					return;
 				}
 			}
-			complete();
+			PinnedLeases.schedule(this.leasesByKey.values(), CLEANUP_GRACE_PERIOD, this::complete);
 		});
 	}
 

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
 
 import io.dlock.StaleLockException;
 import io.dlock.annotation.WithLock;
@@ -64,6 +65,17 @@ class ReactiveTransactionCallbackTests {
 		this.context.log().clear();
 		call.onErrorComplete().block();
 		await().until(() -> this.context.log().contains("released seat") && !this.context.isHeld("seat"));
+	}
+
+	/** Spring does not roll back, so R2DBC commits when auto-commit is restored. */
+	@Test
+	void lockOutlastsCleanupAfterCheckedException() {
+		AtomicLong failureNanos = new AtomicLong();
+		Mono<Void> timeout = Mono.<Void>error(new TimeoutException())
+			.doOnError((failure) -> failureNanos.set(System.nanoTime()));
+		assertReleases(this.seats.book(Callback.BEFORE_COMMIT.register(timeout)));
+		assertThat(Duration.ofNanos(System.nanoTime() - failureNanos.get())).isGreaterThan(Duration.ofSeconds(1));
+		assertThat(this.transactions.outcomes).isEmpty();
 	}
 
 	@Test
