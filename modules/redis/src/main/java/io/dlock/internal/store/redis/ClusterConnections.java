@@ -64,7 +64,7 @@ final class ClusterConnections extends ConnectionSet {
 		long now = System.nanoTime();
 		masters().forEach((master) -> this.headStartEnds.put(termId(master), now));
 		try {
-			this.connection = register(client.connect(StringCodec.UTF8));
+			this.connection = register(client.connect(ExactUtf8Codec.INSTANCE));
 			this.waitConnection = (settings.minAcks() > 0) ? register(client.connect(StringCodec.UTF8)) : null;
 		}
 		catch (RuntimeException | Error ex) {

@@ -64,8 +64,8 @@ final class ServerConnections extends ConnectionSet {
 	}
 
 	private StatefulRedisConnection<String, String> connect(RedisClient client, @Nullable SentinelMaster master) {
-		return register((master != null) ? master.connect((uri) -> client.connectAsync(StringCodec.UTF8, uri))
-				: client.connect(StringCodec.UTF8));
+		return register((master != null) ? master.connect((uri) -> client.connectAsync(ExactUtf8Codec.INSTANCE, uri))
+				: client.connect(ExactUtf8Codec.INSTANCE));
 	}
 
 	@Override

@@ -281,7 +281,7 @@ class ConnectionTests extends RedisTestSupport {
 		AtomicReference<RedisAsyncCommands<String, String>> commands = new AtomicReference<>(connection.async());
 		StatefulRedisConnection<String, String> lossy = mock(delegatesTo(connection));
 		doAnswer((call) -> commands.get()).when(lossy).async();
-		doReturn(lossy).doCallRealMethod().when(client).connect(StringCodec.UTF8);
+		doReturn(lossy).doCallRealMethod().when(client).connect(ExactUtf8Codec.INSTANCE);
 		LettuceConnectionFactory factory = spy(this.factory);
 		doReturn(client).when(factory).getRequiredNativeClient();
 		StoreClient one = StoreClient.start("app:one", store(factory));
