@@ -103,8 +103,10 @@ final class H2Dialect implements StoreDialect {
 
 	@Override
 	public String updateMany(String table) {
-		return "UPDATE " + table + " SET %1$s WHERE id = ANY(ARRAY(SELECT id AS free FROM " + table
-				+ " WHERE %2$s FOR UPDATE SKIP LOCKED))";
+		// In an UPDATE, H2 would run the locking query again for each row, which makes a
+		// batch of 100 rows about 50 times slower.
+		return "MERGE INTO " + table + " USING (SELECT id AS free FROM " + table
+				+ " WHERE %2$s FOR UPDATE SKIP LOCKED) unlocked ON id = free WHEN MATCHED THEN UPDATE SET %1$s";
 	}
 
 	@Override
@@ -114,7 +116,7 @@ final class H2Dialect implements StoreDialect {
 
 	@Override
 	public boolean hasConditionFirst() {
-		return false;
+		return true;
 	}
 
 	@Override
