@@ -27,7 +27,10 @@ logging:
   level:
     root: warn
     io.dlock: info
-    io.dlock.internal.job.execution.ExecutionLogger: warn # otherwise every execution of the invoice job is logged
+    # The page already shows executions, invoices and orders.
+    io.dlock.internal.job.execution.ExecutionLogger: warn
+    io.dlock.sample.InvoiceJob: warn
+    io.dlock.sample.OrderImporter: warn
   pattern:
     console: "%d{HH:mm:ss} ${dlock.instance-id}: %m%n%wEx"
 

@@ -1,6 +1,10 @@
 package io.dlock.sample;
 
+import java.util.List;
+
 import io.dlock.annotation.SingletonJob;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.stereotype.Component;
@@ -11,6 +15,8 @@ import org.springframework.stereotype.Component;
  */
 @Component
 class InvoiceJob {
+
+	private static final Logger logger = LoggerFactory.getLogger(InvoiceJob.class);
 
 	private final InvoiceRepository invoices;
 
@@ -24,7 +30,9 @@ class InvoiceJob {
 	@SingletonJob("invoices")
 	@Scheduled(cron = "* * * * * *")
 	void sendInvoices() throws InterruptedException {
-		for (Invoice invoice : this.invoices.findOpen()) {
+		List<Invoice> open = this.invoices.findOpen();
+		logger.info("Sending {} open invoice(s)", open.size());
+		for (Invoice invoice : open) {
 			this.accounts.charge(invoice);
 		}
 	}

@@ -6,6 +6,8 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ThreadLocalRandom;
 
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.stereotype.Component;
@@ -15,6 +17,8 @@ import org.springframework.stereotype.Component;
  */
 @Component
 class OrderImporter {
+
+	private static final Logger logger = LoggerFactory.getLogger(OrderImporter.class);
 
 	private static final List<String> CUSTOMERS = List.of("Bakery", "Bookshop", "Florist", "Garage", "Hotel", "School");
 
@@ -46,7 +50,9 @@ class OrderImporter {
 			return; // Stopped after the scheduler had begun this execution.
 		}
 		ThreadLocalRandom random = ThreadLocalRandom.current();
-		this.invoices.create(CUSTOMERS.get(random.nextInt(CUSTOMERS.size())), random.nextInt(10, 100));
+		String customer = CUSTOMERS.get(random.nextInt(CUSTOMERS.size()));
+		this.invoices.create(customer, random.nextInt(10, 100));
+		logger.info("Imported an order from {}", customer);
 	}
 
 }
