@@ -9,8 +9,8 @@
  * <li><b>Properties.</b> {@link io.dlock.autoconfigure.DlockProperties} binds and
  * validates {@code dlock.*}. The address is typically {@code dlock.host} and
  * {@code dlock.port}, or {@code dlock.sentinel.*}. A
- * {@link io.dlock.autoconfigure.DlockConnectionDetails} bean takes precedence, and
- * without either, dlock uses the address of the application's Redis.
+ * {@link io.dlock.autoconfigure.DlockConnectionDetails} bean takes precedence. If neither
+ * is present, dlock uses the application's Redis connection settings.
  * <li><b>Connection factory.</b> {@code RedisConnectionConfiguration} creates the
  * {@code dlockRedisConnectionFactory} bean for that address. The bean is not an autowire
  * candidate, so the application's templates do not use it.
@@ -19,7 +19,7 @@
  * <li><b>Registry.</b> {@code DlockAutoConfiguration} creates the
  * {@link io.dlock.LockRegistry} bean, which acquires, renews and releases locks in that
  * store. {@code RegistryLifecycle} starts and stops the registry with the application
- * context.
+ * context. The instance joins the configured elections when the application is ready.
  * <li><b>Events.</b> The registry passes each {@link io.dlock.event.LockEvent} to
  * {@code ContextEventDispatcher}, which publishes it to the application's
  * {@code @EventListener} methods.
@@ -31,7 +31,7 @@
  * {@link io.dlock.annotation.SingletonJob @SingletonJob} and the other annotations.
  * <li>{@code JdbcStoreConfiguration} and {@code MemoryStoreConfiguration} are
  * alternatives to steps 2 and 3.
- * <li>{@code TransactionConfiguration} holds locks until the commit, and
+ * <li>{@code TransactionConfiguration} holds locks until the transaction completes, and
  * {@code FenceConfiguration} rejects stale commits.
  * <li>The remaining auto-configurations integrate with optional libraries, such as
  * Actuator, Micrometer and ShedLock.
