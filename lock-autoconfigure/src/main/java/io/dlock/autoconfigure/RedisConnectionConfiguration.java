@@ -77,8 +77,8 @@ class RedisConnectionConfiguration {
 	 */
 	@Bean(defaultCandidate = false, destroyMethod = "shutdown")
 	@ConditionalOnMissingBean(name = CLIENT_RESOURCES)
-	ClientResources dlockClientResources(DlockProperties properties, ObjectProvider<DlockConnectionDetails> details,
-			ObjectProvider<RedisConnectionFactory> factories) {
+	ClientResources dlockClientResources(DlockProperties properties,
+			ObjectProvider<DlockRedisConnectionDetails> details, ObjectProvider<RedisConnectionFactory> factories) {
 		ClientResources.Builder builder = ClientResources.builder()
 			// OpenTelemetry's agent would start a trace for each poll and renewal.
 			.tracing(Tracing.disabled())
@@ -97,7 +97,7 @@ class RedisConnectionConfiguration {
 		return builder.build();
 	}
 
-	private static boolean hasAddress(DlockProperties properties, ObjectProvider<DlockConnectionDetails> details) {
+	private static boolean hasAddress(DlockProperties properties, ObjectProvider<DlockRedisConnectionDetails> details) {
 		return properties.hasAddress() || details.getIfAvailable() != null;
 	}
 
@@ -109,12 +109,12 @@ class RedisConnectionConfiguration {
 	@Bean(autowireCandidate = false)
 	@DependsOn(CLIENT_RESOURCES)
 	LettuceConnectionFactory dlockRedisConnectionFactory(DlockProperties properties, Environment environment,
-			ObjectProvider<DlockConnectionDetails> details, ObjectProvider<RedisConnectionFactory> factories,
+			ObjectProvider<DlockRedisConnectionDetails> details, ObjectProvider<RedisConnectionFactory> factories,
 			ObjectProvider<SslBundles> sslBundles) {
 		// Looked up by name, because a replacement should not be an autowire candidate.
 		ClientResources resources = this.context.getBean(CLIENT_RESOURCES, ClientResources.class);
 		LettuceClientConfigurationBuilder client = LettuceClientConfiguration.builder().clientResources(resources);
-		DlockConnectionDetails custom = details.getIfAvailable();
+		DlockRedisConnectionDetails custom = details.getIfAvailable();
 		if (custom != null) {
 			return create(() -> settings(custom), client, ClientOptions.create(), properties);
 		}
@@ -172,7 +172,7 @@ class RedisConnectionConfiguration {
 				client.commandTimeout(properties.connectTimeout()).build(), this.context);
 	}
 
-	private static Settings settings(DlockConnectionDetails details) {
+	private static Settings settings(DlockRedisConnectionDetails details) {
 		SslBundle bundle = details.getSslBundle();
 		return new Settings(details.getRedisConfiguration(),
 				(bundle != null) ? ConnectionFactories.sslOptions(bundle) : null,
@@ -192,12 +192,12 @@ class RedisConnectionConfiguration {
 			return () -> {
 				DlockProperties current = binding.get();
 				return settings(
-						new PropertiesDlockConnectionDetails(current.equals(atStartup) ? bean : current, bundles));
+						new PropertiesDlockRedisConnectionDetails(current.equals(atStartup) ? bean : current, bundles));
 			};
 		}
 		catch (BindException ex) {
 			// Only the customized binding can read these properties.
-			return () -> settings(new PropertiesDlockConnectionDetails(bean, bundles));
+			return () -> settings(new PropertiesDlockRedisConnectionDetails(bean, bundles));
 		}
 	}
 

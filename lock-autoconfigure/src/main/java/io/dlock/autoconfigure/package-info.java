@@ -9,8 +9,8 @@
  * <li><b>Properties.</b> {@link io.dlock.autoconfigure.DlockProperties} binds and
  * validates {@code dlock.*}. The address is typically {@code dlock.host} and
  * {@code dlock.port}, or {@code dlock.sentinel.*}. A
- * {@link io.dlock.autoconfigure.DlockConnectionDetails} bean takes precedence. If neither
- * is present, dlock uses the application's Redis connection settings.
+ * {@link io.dlock.autoconfigure.DlockRedisConnectionDetails} bean takes precedence. If
+ * neither is present, dlock uses the application's Redis connection settings.
  * <li><b>Connection factory.</b> {@code RedisConnectionConfiguration} creates the
  * {@code dlockRedisConnectionFactory} bean for that address. The bean is not an autowire
  * candidate, so the application's templates do not use it.

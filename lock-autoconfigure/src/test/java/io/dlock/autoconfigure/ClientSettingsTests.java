@@ -145,7 +145,7 @@ class ClientSettingsTests {
 		StandardEnvironment environment = new StandardEnvironment();
 		environment.getPropertySources().addFirst(new MapPropertySource("test", settings));
 		DlockProperties properties = Binder.get(environment).bindOrCreate("dlock", DlockProperties.class);
-		var details = beans.getBeanProvider(DlockConnectionDetails.class);
+		var details = beans.getBeanProvider(DlockRedisConnectionDetails.class);
 		var factories = beans.getBeanProvider(RedisConnectionFactory.class);
 		GenericApplicationContext context = new GenericApplicationContext();
 		RedisConnectionConfiguration configuration = new RedisConnectionConfiguration(context);

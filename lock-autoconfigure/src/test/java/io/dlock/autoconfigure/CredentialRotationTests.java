@@ -181,7 +181,7 @@ class CredentialRotationTests {
 		RedisServer server = withUser(RedisServer.start());
 		AtomicReference<CompletableFuture<String>> vault = new AtomicReference<>(
 				CompletableFuture.completedFuture("old"));
-		this.applications.<DlockConnectionDetails>registerBean(() -> standalone(server, vault.get().join()));
+		this.applications.<DlockRedisConnectionDetails>registerBean(() -> standalone(server, vault.get().join()));
 		TestApplication application = this.applications.run("dlock.connect-timeout=1s").awaitConnected();
 		vault.set(CompletableFuture.failedFuture(new IllegalStateException("sealed")));
 		server.cli("CLIENT", "KILL", "USER", "app");
@@ -218,7 +218,7 @@ class CredentialRotationTests {
 	}
 
 	private TestApplication run(Supplier<RedisConfiguration> configuration) {
-		this.applications.<DlockConnectionDetails>registerBean(configuration::get);
+		this.applications.<DlockRedisConnectionDetails>registerBean(configuration::get);
 		return this.applications.run().awaitConnected();
 	}
 

@@ -423,7 +423,7 @@ class RedisConnectionConfigurationTests {
 	@Test
 	void connectionDetailsOverrideProperties() {
 		RedisCredentialsProviderFactory credentials = credentialsOf("provided");
-		DlockConnectionDetails details = new DlockConnectionDetails() {
+		DlockRedisConnectionDetails details = new DlockRedisConnectionDetails() {
 
 			@Override
 			public RedisConfiguration getRedisConfiguration() {
@@ -442,7 +442,7 @@ class RedisConnectionConfigurationTests {
 
 		};
 		this.withApplicationRedis.withPropertyValues(NOWHERE, "dlock.password=secret")
-			.withBean(DlockConnectionDetails.class, () -> details)
+			.withBean(DlockRedisConnectionDetails.class, () -> details)
 			.run((context) -> {
 				assertThat(configuration(context)).isEqualTo(details.getRedisConfiguration());
 				assertThat(factory(context).isUseSsl()).isTrue();

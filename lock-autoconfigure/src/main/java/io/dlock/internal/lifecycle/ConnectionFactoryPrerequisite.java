@@ -21,7 +21,7 @@ public record ConnectionFactoryPrerequisite(String beanName, LettuceConnectionFa
 		else if (this.context.isClosed()) {
 			throw new LockRegistryClosedException(("Locks are no longer available because the application defines the"
 					+ " bean '%s', which Spring stops before it destroys beans. Acquire the lock in a ContextClosedEvent"
-					+ " listener, or replace that bean with dlock.* properties or DlockConnectionDetails")
+					+ " listener, or replace that bean with dlock.* properties or DlockRedisConnectionDetails")
 				.formatted(this.beanName));
 		}
 		else if (!this.factory.isRunning()) {

@@ -21,7 +21,7 @@ import org.springframework.data.redis.connection.lettuce.RedisCredentialsProvide
  * @since 0.1.0
  */
 @FunctionalInterface
-public interface DlockConnectionDetails extends ConnectionDetails {
+public interface DlockRedisConnectionDetails extends ConnectionDetails {
 
 	/**
 	 * Returns the address, database index and credentials.

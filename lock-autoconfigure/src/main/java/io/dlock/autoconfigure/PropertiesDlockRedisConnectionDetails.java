@@ -15,12 +15,12 @@ import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
 import org.springframework.util.StringUtils;
 
 /**
- * Adapts {@link DlockProperties} to {@link DlockConnectionDetails}. The URL and
+ * Adapts {@link DlockProperties} to {@link DlockRedisConnectionDetails}. The URL and
  * placeholders are checked only here, so that a test with another store can leave them
  * unresolved.
  */
-record PropertiesDlockConnectionDetails(DlockProperties properties,
-		SslBundles sslBundles) implements DlockConnectionDetails {
+record PropertiesDlockRedisConnectionDetails(DlockProperties properties,
+		SslBundles sslBundles) implements DlockRedisConnectionDetails {
 
 	@Override
 	public RedisConfiguration getRedisConfiguration() {
