@@ -15,7 +15,7 @@ final class Callbacks {
 	 * result is not {@code null} so that {@code tryRun} can distinguish it from a lock
 	 * that was not acquired.
 	 */
-	static <E extends Exception> LockedCallable<Boolean, E> toCallable(LockedRunnable<E> work) {
+	static <E extends Throwable> LockedCallable<Boolean, E> toCallable(LockedRunnable<E> work) {
 		Objects.requireNonNull(work, "work");
 		return () -> {
 			work.run();

@@ -292,7 +292,7 @@ public interface DistributedLock extends Lock {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	<T extends @Nullable Object, E extends Exception> T call(LockedCallable<T, E> work) throws E;
+	<T extends @Nullable Object, E extends Throwable> T call(LockedCallable<T, E> work) throws E;
 
 	/**
 	 * Variant of {@link #call(LockedCallable)} for a callback without a result.
@@ -306,7 +306,7 @@ public interface DistributedLock extends Lock {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	default <E extends Exception> void run(LockedRunnable<E> work) throws E {
+	default <E extends Throwable> void run(LockedRunnable<E> work) throws E {
 		call(Callbacks.toCallable(work));
 	}
 
@@ -326,7 +326,7 @@ public interface DistributedLock extends Lock {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	<T extends @Nullable Object, E extends Exception> T call(Duration timeout, LockedCallable<T, E> work) throws E;
+	<T extends @Nullable Object, E extends Throwable> T call(Duration timeout, LockedCallable<T, E> work) throws E;
 
 	/**
 	 * Variant of {@link #call(Duration, LockedCallable)} for a callback without a result.
@@ -342,7 +342,7 @@ public interface DistributedLock extends Lock {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	default <E extends Exception> void run(Duration timeout, LockedRunnable<E> work) throws E {
+	default <E extends Throwable> void run(Duration timeout, LockedRunnable<E> work) throws E {
 		call(timeout, Callbacks.toCallable(work));
 	}
 
@@ -359,7 +359,7 @@ public interface DistributedLock extends Lock {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	default <T, E extends Exception> Optional<T> tryCall(LockedCallable<T, E> work) throws E {
+	default <T, E extends Throwable> Optional<T> tryCall(LockedCallable<T, E> work) throws E {
 		return tryCall(Duration.ZERO, work);
 	}
 
@@ -379,7 +379,7 @@ public interface DistributedLock extends Lock {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	<T, E extends Exception> Optional<T> tryCall(Duration timeout, LockedCallable<T, E> work) throws E;
+	<T, E extends Throwable> Optional<T> tryCall(Duration timeout, LockedCallable<T, E> work) throws E;
 
 	/**
 	 * Variant of {@link #tryCall(LockedCallable)} for a callback without a result.
@@ -391,7 +391,7 @@ public interface DistributedLock extends Lock {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	default <E extends Exception> boolean tryRun(LockedRunnable<E> work) throws E {
+	default <E extends Throwable> boolean tryRun(LockedRunnable<E> work) throws E {
 		return tryRun(Duration.ZERO, work);
 	}
 
@@ -409,7 +409,7 @@ public interface DistributedLock extends Lock {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	default <E extends Exception> boolean tryRun(Duration timeout, LockedRunnable<E> work) throws E {
+	default <E extends Throwable> boolean tryRun(Duration timeout, LockedRunnable<E> work) throws E {
 		return tryCall(timeout, Callbacks.toCallable(work)).isPresent();
 	}
 

@@ -136,7 +136,7 @@ public interface DistributedSemaphore {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	<T extends @Nullable Object, E extends Exception> T call(LockedCallable<T, E> work) throws E;
+	<T extends @Nullable Object, E extends Throwable> T call(LockedCallable<T, E> work) throws E;
 
 	/**
 	 * Variant of {@link #call(LockedCallable)} for a callback without a result.
@@ -151,7 +151,7 @@ public interface DistributedSemaphore {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	default <E extends Exception> void run(LockedRunnable<E> work) throws E {
+	default <E extends Throwable> void run(LockedRunnable<E> work) throws E {
 		call(Callbacks.toCallable(work));
 	}
 
@@ -172,7 +172,7 @@ public interface DistributedSemaphore {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	<T extends @Nullable Object, E extends Exception> T call(Duration timeout, LockedCallable<T, E> work) throws E;
+	<T extends @Nullable Object, E extends Throwable> T call(Duration timeout, LockedCallable<T, E> work) throws E;
 
 	/**
 	 * Variant of {@link #call(Duration, LockedCallable)} for a callback without a result.
@@ -189,7 +189,7 @@ public interface DistributedSemaphore {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	default <E extends Exception> void run(Duration timeout, LockedRunnable<E> work) throws E {
+	default <E extends Throwable> void run(Duration timeout, LockedRunnable<E> work) throws E {
 		call(timeout, Callbacks.toCallable(work));
 	}
 
@@ -207,7 +207,7 @@ public interface DistributedSemaphore {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	default <T, E extends Exception> Optional<T> tryCall(LockedCallable<T, E> work) throws E {
+	default <T, E extends Throwable> Optional<T> tryCall(LockedCallable<T, E> work) throws E {
 		return tryCall(Duration.ZERO, work);
 	}
 
@@ -228,7 +228,7 @@ public interface DistributedSemaphore {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	<T, E extends Exception> Optional<T> tryCall(Duration timeout, LockedCallable<T, E> work) throws E;
+	<T, E extends Throwable> Optional<T> tryCall(Duration timeout, LockedCallable<T, E> work) throws E;
 
 	/**
 	 * Variant of {@link #tryCall(LockedCallable)} for a callback without a result.
@@ -241,7 +241,7 @@ public interface DistributedSemaphore {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	default <E extends Exception> boolean tryRun(LockedRunnable<E> work) throws E {
+	default <E extends Throwable> boolean tryRun(LockedRunnable<E> work) throws E {
 		return tryRun(Duration.ZERO, work);
 	}
 
@@ -260,7 +260,7 @@ public interface DistributedSemaphore {
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */
-	default <E extends Exception> boolean tryRun(Duration timeout, LockedRunnable<E> work) throws E {
+	default <E extends Throwable> boolean tryRun(Duration timeout, LockedRunnable<E> work) throws E {
 		return tryCall(timeout, Callbacks.toCallable(work)).isPresent();
 	}
 

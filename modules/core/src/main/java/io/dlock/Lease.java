@@ -91,7 +91,7 @@ public interface Lease extends AutoCloseable {
 	 * @throws IllegalMonitorStateException if the lease has already been released
 	 * @throws IllegalStateException if an enclosing call holds a permit of the same key
 	 */
-	<T extends @Nullable Object, E extends Exception> T call(LockedCallable<T, E> work) throws E;
+	<T extends @Nullable Object, E extends Throwable> T call(LockedCallable<T, E> work) throws E;
 
 	/**
 	 * Variant of {@link #call} for a callback without a result.
@@ -101,7 +101,7 @@ public interface Lease extends AutoCloseable {
 	 * @throws LockLostException if the lease was lost before the callback returned
 	 * @throws IllegalMonitorStateException if the lease has already been released
 	 */
-	default <E extends Exception> void run(LockedRunnable<E> work) throws E {
+	default <E extends Throwable> void run(LockedRunnable<E> work) throws E {
 		call(Callbacks.toCallable(work));
 	}
 

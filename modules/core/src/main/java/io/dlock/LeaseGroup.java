@@ -51,7 +51,7 @@ public interface LeaseGroup extends AutoCloseable {
 	 * @throws LockLostException if a lease was lost before the callback returned
 	 * @throws IllegalMonitorStateException if a lease has already been released
 	 */
-	<T extends @Nullable Object, E extends Exception> T call(LockedCallable<T, E> work) throws E;
+	<T extends @Nullable Object, E extends Throwable> T call(LockedCallable<T, E> work) throws E;
 
 	/**
 	 * Variant of {@link #call} for a callback without a result.
@@ -61,7 +61,7 @@ public interface LeaseGroup extends AutoCloseable {
 	 * @throws LockLostException if a lease was lost before the callback returned
 	 * @throws IllegalMonitorStateException if a lease has already been released
 	 */
-	default <E extends Exception> void run(LockedRunnable<E> work) throws E {
+	default <E extends Throwable> void run(LockedRunnable<E> work) throws E {
 		call(Callbacks.toCallable(work));
 	}
 

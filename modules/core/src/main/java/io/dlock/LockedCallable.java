@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @see DistributedLock#call(LockedCallable)
  */
 @FunctionalInterface
-public interface LockedCallable<T extends @Nullable Object, E extends Exception> {
+public interface LockedCallable<T extends @Nullable Object, E extends Throwable> {
 
 	/**
 	 * Performs the work that the lock protects.

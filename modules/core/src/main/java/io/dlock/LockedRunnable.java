@@ -10,7 +10,7 @@ package io.dlock;
  * @see DistributedLock#run(LockedRunnable)
  */
 @FunctionalInterface
-public interface LockedRunnable<E extends Exception> {
+public interface LockedRunnable<E extends Throwable> {
 
 	/**
 	 * Performs the work that the lock protects.

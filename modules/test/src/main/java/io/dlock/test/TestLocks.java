@@ -144,7 +144,7 @@ public final class TestLocks implements AutoCloseable {
 	 * @throws io.dlock.LockLostException if the lease was lost before the job returned
 	 * @throws io.dlock.LockStoreUnavailableException during a simulated outage
 	 */
-	public <E extends Exception> void runJob(Instant scheduledTime, int attempt, LockedRunnable<E> job) throws E {
+	public <E extends Throwable> void runJob(Instant scheduledTime, int attempt, LockedRunnable<E> job) throws E {
 		this.locks.runJob(scheduledTime, attempt, job);
 	}
 

@@ -23,7 +23,6 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import org.springframework.util.ClassUtils;
-import org.springframework.util.ReflectionUtils;
 
 /**
  * One invocation of an annotated method whose locks or permit have been acquired. The
@@ -125,7 +124,7 @@ public class LockedInvocation {
 	 * Runs work under the locks on the current thread, which {@link #stop()} may
 	 * interrupt in the meantime. Does not release the locks.
 	 */
-	public <T, E extends Exception> T run(LockedCallable<T, E> work) throws E {
+	public <T, E extends Throwable> T run(LockedCallable<T, E> work) throws E {
 		try (Observation.Scope scope = startObservation(null).openScope()) {
 			if (this.call.isStopped() && this.admission.stopReason() == null) {
 				throw new CancellationException(this.attribute + " was stopped before it started");
@@ -134,7 +133,7 @@ public class LockedInvocation {
 		}
 	}
 
-	private @Nullable Object proceed(MethodInvocation invocation) throws Exception {
+	private @Nullable Object proceed(MethodInvocation invocation) throws Throwable {
 		try {
 			Object result = invocation.proceed();
 			return (result instanceof CompletionStage<?> stage) ? finishWhenComplete(stage.toCompletableFuture())
@@ -142,8 +141,7 @@ public class LockedInvocation {
 		}
 		catch (Throwable ex) {
 			this.asynchronous = false; // A custom future may have rejected the callback.
-			ReflectionUtils.rethrowException(ex);
-			throw new IllegalStateException("Should never get here", ex);
+			throw ex;
 		}
 	}
 

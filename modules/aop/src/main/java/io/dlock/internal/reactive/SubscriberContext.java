@@ -6,6 +6,7 @@ import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.PinnedLeases;
 import org.jspecify.annotations.Nullable;
+import reactor.core.Exceptions;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 import reactor.util.context.ContextView;
@@ -66,8 +67,14 @@ public final class SubscriberContext {
 	public static <T> Mono<T> fromCallable(LockedCallable<@Nullable T, ?> callback) {
 		return Mono.deferContextual((context) -> Mono.fromCallable(() -> {
 			CallContext call = context.getOrDefault(CallContext.class, null);
-			return (call != null) ? runOnBehalfOf(call, callback) : callback.call();
-		}));
+			try {
+				return (call != null) ? runOnBehalfOf(call, callback) : callback.call();
+			}
+			catch (Throwable ex) {
+				// A Callable cannot throw every Throwable. The wrapper is removed below.
+				throw Exceptions.propagate(ex);
+			}
+		}).onErrorMap(Exceptions::unwrap));
 	}
 
 	/**
@@ -75,7 +82,7 @@ public final class SubscriberContext {
 	 * @throws io.dlock.LockLostException if a lock has been lost
 	 */
 	@SuppressWarnings("FutureReturnValueIgnored")
-	static <T, E extends Exception> T runOnBehalfOf(CallContext call, LockedCallable<T, E> callback) throws E {
+	static <T, E extends Throwable> T runOnBehalfOf(CallContext call, LockedCallable<T, E> callback) throws E {
 		// These handles keep a concurrent cancellation from leaving the thread with the
 		// last one, whose release would block it.
 		DefaultLeaseGroup pinned = PinnedLeases.pin(call.allLeases());

@@ -37,7 +37,7 @@ public interface Admission extends AutoCloseable {
 	 * Runs work on the current thread, and throws the {@link #stopReason()} if there is
 	 * one before or after it. The caller binds the context and interrupts the thread.
 	 */
-	<T, E extends Exception> T enter(LockedCallable<T, E> work) throws E;
+	<T, E extends Throwable> T enter(LockedCallable<T, E> work) throws E;
 
 	/** Registers a listener that receives each lease that forces the work to stop. */
 	void onStop(Consumer<Lease> listener);

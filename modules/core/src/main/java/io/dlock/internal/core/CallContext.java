@@ -68,7 +68,7 @@ public final class CallContext {
 	}
 
 	/** Binds this context to the current thread while the work runs. */
-	public <T, E extends Exception> T run(LockedCallable<T, E> work) throws E {
+	public <T, E extends Throwable> T run(LockedCallable<T, E> work) throws E {
 		CallContext previous = current.get();
 		current.set(this);
 		try {

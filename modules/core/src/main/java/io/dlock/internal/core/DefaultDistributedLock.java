@@ -84,12 +84,12 @@ record DefaultDistributedLock(LeaseDefinition definition, Supplier<ActiveLocks> 
 	// The thread owns the lease for the duration of a callback
 
 	@Override
-	public <T, E extends Exception> T call(LockedCallable<T, E> work) throws E {
+	public <T, E extends Throwable> T call(LockedCallable<T, E> work) throws E {
 		return call(this.waitTimeout, work);
 	}
 
 	@Override
-	public <T, E extends Exception> T call(Duration wait, LockedCallable<T, E> work) throws E {
+	public <T, E extends Throwable> T call(Duration wait, LockedCallable<T, E> work) throws E {
 		Objects.requireNonNull(work, "work");
 		long timeoutNanos = Waiter.toNanos(wait);
 		try (Lease lease = acquireUnchecked(timeoutNanos, timeoutNanos > 0)) {
@@ -101,7 +101,7 @@ record DefaultDistributedLock(LeaseDefinition definition, Supplier<ActiveLocks> 
 	}
 
 	@Override
-	public <T, E extends Exception> Optional<T> tryCall(Duration wait, LockedCallable<T, E> work) throws E {
+	public <T, E extends Throwable> Optional<T> tryCall(Duration wait, LockedCallable<T, E> work) throws E {
 		Objects.requireNonNull(work, "work");
 		long timeoutNanos = Waiter.toNanos(wait);
 		try (Lease lease = acquireUnchecked(timeoutNanos, timeoutNanos > 0)) {

@@ -37,7 +37,7 @@ public record DefaultLeaseGroup(List<Lease> leases) implements LeaseGroup, Admis
 	}
 
 	@Override
-	public <T, E extends Exception> T call(LockedCallable<T, E> work) throws E {
+	public <T, E extends Throwable> T call(LockedCallable<T, E> work) throws E {
 		Objects.requireNonNull(work, "work");
 		// Separate handles, so that the call and its listener do not depend on when this
 		// group is closed.
@@ -55,7 +55,7 @@ public record DefaultLeaseGroup(List<Lease> leases) implements LeaseGroup, Admis
 	}
 
 	@Override
-	public <T, E extends Exception> T enter(LockedCallable<T, E> work) throws E {
+	public <T, E extends Throwable> T enter(LockedCallable<T, E> work) throws E {
 		assertHeld();
 		LockedCallable<T, E> nested = work;
 		for (Lease lease : this.leases) {

@@ -72,7 +72,7 @@ record DefaultPermit(LeaseHandle handle, CompletableFuture<LossReason> stopReque
 	}
 
 	@Override
-	public <T, E extends Exception> T enter(LockedCallable<T, E> work) throws E {
+	public <T, E extends Throwable> T enter(LockedCallable<T, E> work) throws E {
 		throwIfStopped();
 		try (ThreadLeases.Scope scope = this::throwIfStopped) {
 			return work.call();

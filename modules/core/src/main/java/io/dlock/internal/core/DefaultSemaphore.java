@@ -79,19 +79,19 @@ public final class DefaultSemaphore implements DistributedSemaphore {
 	}
 
 	@Override
-	public <T, E extends Exception> T call(LockedCallable<T, E> work) throws E {
+	public <T, E extends Throwable> T call(LockedCallable<T, E> work) throws E {
 		return call(this.waitTimeout, work);
 	}
 
 	@Override
-	public <T, E extends Exception> T call(Duration timeout, LockedCallable<T, E> work) throws E {
+	public <T, E extends Throwable> T call(Duration timeout, LockedCallable<T, E> work) throws E {
 		Objects.requireNonNull(work, "work");
 		DefaultPermit permit = requirePermit(awaitPermitUnchecked(Waiter.toNanos(timeout)), timeout);
 		return InterruptibleCall.runAndClose(permit, work);
 	}
 
 	@Override
-	public <T, E extends Exception> Optional<T> tryCall(Duration timeout, LockedCallable<T, E> work) throws E {
+	public <T, E extends Throwable> Optional<T> tryCall(Duration timeout, LockedCallable<T, E> work) throws E {
 		Objects.requireNonNull(work, "work");
 		DefaultPermit permit = awaitPermitUnchecked(Waiter.toNanos(timeout));
 		if (permit == null) {

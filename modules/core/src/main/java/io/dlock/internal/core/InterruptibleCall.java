@@ -62,7 +62,7 @@ public final class InterruptibleCall {
 	}
 
 	/** Runs a callback on the current thread, and then closes its admission. */
-	static <T, E extends Exception> T runAndClose(Admission admission, LockedCallable<T, E> work) throws E {
+	static <T, E extends Throwable> T runAndClose(Admission admission, LockedCallable<T, E> work) throws E {
 		try (admission) {
 			InterruptibleCall call = new InterruptibleCall("The callback for '" + admission.keys() + "'",
 					admission.createContext(CallContext.current(), null));
@@ -72,7 +72,7 @@ public final class InterruptibleCall {
 	}
 
 	/** Runs the work on the current thread. Neither enters nor releases the locks. */
-	public <T, E extends Exception> T run(LockedCallable<T, E> work) throws E {
+	public <T, E extends Throwable> T run(LockedCallable<T, E> work) throws E {
 		boolean interruptedOnEntry = Thread.currentThread().isInterrupted();
 		InterruptibleCall outer = innermost.get();
 		try {

@@ -181,7 +181,7 @@ final class ThreadLeases {
 	 * Runs a callback with a hold on a lease, which any thread may have acquired. An
 	 * exception from the callback takes precedence over a loss.
 	 */
-	<T, E extends Exception> T enter(HeldLease lease, LockedCallable<T, E> work) throws E {
+	<T, E extends Throwable> T enter(HeldLease lease, LockedCallable<T, E> work) throws E {
 		requireStackFrames(REQUIRED_STACK_FRAMES);
 		lease.assertHeld();
 		// Rejects a loss or another mode.
@@ -201,7 +201,7 @@ final class ThreadLeases {
 	 * Runs a callback, and then discards the holds on lost leases that it has left
 	 * behind. They would fail every later acquisition and commit of a pooled thread.
 	 */
-	<T, E extends Exception> T runCallback(LockedCallable<T, E> work) throws E {
+	<T, E extends Throwable> T runCallback(LockedCallable<T, E> work) throws E {
 		Holds holds = this.holds.get();
 		long locksBefore = holds.lockCount;
 		try {

@@ -92,7 +92,7 @@ public final class InMemoryLocks implements AutoCloseable {
 	}
 
 	/** Runs code as a job execution that holds the lock {@code "job"}. */
-	public <E extends Exception> void runJob(Instant scheduledTime, int attempt, LockedRunnable<E> job) throws E {
+	public <E extends Throwable> void runJob(Instant scheduledTime, int attempt, LockedRunnable<E> job) throws E {
 		Lease acquired = this.registry.obtain("job")
 			.tryAcquire()
 			.orElseThrow(() -> new IllegalStateException("The job did not run because lock 'job' is held"));

@@ -185,7 +185,7 @@ class LeaderElectionTests {
 		await().during(time).untilAsserted(() -> assertThat(this.work).endsWith(step));
 	}
 
-	private static CompletableFuture<Void> inBackground(LockedRunnable<?> task) {
+	private static CompletableFuture<Void> inBackground(LockedRunnable<? extends Exception> task) {
 		CompletableFuture<Void> result = new CompletableFuture<>();
 		new Thread(() -> {
 			try {
@@ -231,10 +231,10 @@ class LeaderElectionTests {
 
 		private Leadership leadership;
 
-		private volatile LockedRunnable<?> onStart = () -> {
+		private volatile LockedRunnable<? extends Exception> onStart = () -> {
 		};
 
-		private volatile LockedRunnable<?> onStop = () -> {
+		private volatile LockedRunnable<? extends Exception> onStop = () -> {
 		};
 
 		@EventListener(condition = "#event.key == 'imports'")

@@ -17,7 +17,7 @@ final class Threads {
 
 	private final Queue<Thread> started = new ArrayDeque<>();
 
-	Thread start(LockedRunnable<?> work) {
+	Thread start(LockedRunnable<? extends Exception> work) {
 		Thread thread = new Thread(() -> {
 			try {
 				work.run();
