@@ -151,7 +151,10 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 		throwIf(this.jdbc.connectionLifetime().compareTo(Duration.ofSeconds(1)) < 0
 				|| this.jdbc.connectionLifetime().compareTo(Duration.ofDays(1)) > 0, "jdbc.connection-lifetime",
 				this.jdbc.connectionLifetime(), "The connection lifetime must be between 1s and 1d.");
-		throwIf(this.replicas.minAcks() > 0
+		Integer minAcks = this.replicas.minAcks();
+		throwIf(minAcks != null && minAcks < 0, "replicas.min-acks", minAcks,
+				"The number of replicas must not be negative.");
+		throwIf(minAcks != null && minAcks > 0
 				&& (ackTimeout.compareTo(this.commandTimeout) >= 0 || ackTimeout.compareTo(this.ttl.dividedBy(2)) >= 0),
 				"replicas.ack-timeout", ackTimeout,
 				"The timeout must be less than both dlock.command-timeout and half of dlock.ttl.");
@@ -308,11 +311,13 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	 * Redis replication properties.
 	 *
 	 * @param minAcks Number of replicas that must acknowledge a lock before it is
-	 * considered acquired.
+	 * considered acquired or renewed. If not set, either one replica or half of the
+	 * sentinels must confirm it with Sentinel, and nothing is required otherwise. Set to
+	 * 0 to disable confirmation.
 	 * @param ackTimeout Maximum time to wait for replica acknowledgements. Must be less
 	 * than both dlock.command-timeout and half of dlock.ttl.
 	 */
-	public record Replicas(@DefaultValue("0") int minAcks, @DefaultValue("500ms") Duration ackTimeout) {
+	public record Replicas(@Nullable Integer minAcks, @DefaultValue("500ms") Duration ackTimeout) {
 	}
 
 	/**

@@ -100,6 +100,7 @@ class DlockPropertiesTests {
 					dlock.wait-timeout=-1s | dlock.wait-timeout | -1s | The timeout must not be negative.
 					dlock.ttl=99ms | dlock.ttl | 99ms | The TTL must be at least 100ms so that a lock survives a short GC pause.
 					dlock.ttl=366d | dlock.ttl | 366d | The TTL must not exceed 365d. Held locks are renewed automatically.
+					dlock.replicas.min-acks=-1 | dlock.replicas.min-acks | -1 | The number of replicas must not be negative.
 					dlock.replicas.ack-timeout=0ms | dlock.replicas.ack-timeout | 0ms | The timeout must be at least 1ms.
 					dlock.replicas.min-acks=1 dlock.replicas.ack-timeout=2s | dlock.replicas.ack-timeout | 2s | The timeout must be less than both dlock.command-timeout and half of dlock.ttl.
 					dlock.replicas.min-acks=1 dlock.ttl=900ms | dlock.replicas.ack-timeout | 500ms | The timeout must be less than both dlock.command-timeout and half of dlock.ttl.

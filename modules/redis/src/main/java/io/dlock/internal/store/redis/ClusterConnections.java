@@ -65,7 +65,7 @@ final class ClusterConnections extends ConnectionSet {
 		masters().forEach((master) -> this.headStartEnds.put(termId(master), now));
 		try {
 			this.connection = register(client.connect(ExactUtf8Codec.INSTANCE));
-			this.waitConnection = (settings.minAcks() > 0) ? register(client.connect(StringCodec.UTF8)) : null;
+			this.waitConnection = (settings.requiredAcks() > 0) ? register(client.connect(StringCodec.UTF8)) : null;
 		}
 		catch (RuntimeException | Error ex) {
 			close();
@@ -100,6 +100,11 @@ final class ClusterConnections extends ConnectionSet {
 	@Override
 	void connectionClosed() {
 		// Lettuce reconnects to any node, and subscribes again.
+	}
+
+	@Override
+	void keepAlive() {
+		// Lettuce reopens the connection to a master without affecting the others.
 	}
 
 	/** Returns the address of the master that currently owns the given Redis key. */

@@ -22,6 +22,7 @@ import io.lettuce.core.RedisConnectionStateListener;
 import io.lettuce.core.api.StatefulConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The connections of a store: a Pub/Sub connection for notifications, and one or more
@@ -66,6 +67,8 @@ abstract class ConnectionSet implements AutoCloseable {
 	private volatile long acquireNotBeforeNanos = System.nanoTime();
 
 	private volatile GracePeriod gracePeriod = GracePeriod.NONE;
+
+	private volatile @Nullable ConfirmationBarrier confirmationBarrier;
 
 	ConnectionSet(StoreTimer timer, Duration commandTimeout,
 			Supplier<StatefulRedisPubSubConnection<String, String>> pubSub, NotificationDispatcher dispatcher) {
@@ -129,6 +132,16 @@ abstract class ConnectionSet implements AutoCloseable {
 	}
 
 	/**
+	 * Delays the acquisition of a grant until a condition is met. The result fails if the
+	 * grant is released first.
+	 */
+	final CompletableFuture<Void> delayAcquisition(String grantId, CompletableFuture<Void> condition) {
+		CompletableFuture<Void> signal = condition.copy();
+		this.delayedAcquisitions.put(grantId, signal);
+		return signal.whenComplete((met, failure) -> this.delayedAcquisitions.remove(grantId, signal));
+	}
+
+	/**
 	 * Cancels the delayed acquisition of a grant that is being released. It would
 	 * otherwise run after the release, and hold the lock for a waiter that has left.
 	 */
@@ -148,6 +161,16 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	/** Completes when enough replicas have acknowledged the given grant. */
 	abstract CompletableFuture<Void> awaitReplication(RenewRequest grant);
+
+	/** Returns the barrier that grants must pass by default, if there is one. */
+	final @Nullable ConfirmationBarrier confirmationBarrier() {
+		ConfirmationBarrier barrier = this.confirmationBarrier;
+		return (barrier != null && barrier.isRequired()) ? barrier : null;
+	}
+
+	final void setConfirmationBarrier(ConfirmationBarrier barrier) {
+		this.confirmationBarrier = barrier;
+	}
 
 	/** Returns one future per master, which completes when that master is connected. */
 	abstract List<CompletableFuture<RedisAsyncCommands<String, String>>> masterCommands();
@@ -218,6 +241,12 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	/** Called when a connection has been closed. Lettuce is about to reopen it. */
 	abstract void connectionClosed();
+
+	/**
+	 * Keeps Redis or a firewall from closing a connection that only barriers use. The
+	 * test of the subscription keeps the other connections busy.
+	 */
+	abstract void keepAlive();
 
 	/** Adds a listener to each connection that has been registered. */
 	final void addListener(RedisConnectionStateListener listener) {

@@ -25,6 +25,9 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * {@link RedisConnector}, which calls {@link #awaitMaster()} and connects. It calls
  * {@link #watch} and {@link #prepare} before the new connections are used, and
  * {@link #complete} once the holders have been told to renew their locks.
+ * <p>
+ * An instance that is cut off together with the master cannot learn of a failover. The
+ * {@link ConfirmationBarrier} that this class adds to the connections covers that case.
  */
 final class FailoverCoordinator {
 
@@ -34,7 +37,9 @@ final class FailoverCoordinator {
 
 	private final FailoverRecovery recovery;
 
-	private final String description;
+	private final RedisStoreSettings settings;
+
+	private final ConfirmationLogger confirmationLogger;
 
 	private final StoreListener listener;
 
@@ -52,10 +57,11 @@ final class FailoverCoordinator {
 	FailoverCoordinator(LettuceConnectionFactory factory, RedisStoreSettings settings, String instanceId,
 			StoreListener listener, StoreTimer timer) {
 		this.recovery = new FailoverRecovery(settings.keys(), instanceId);
-		this.description = settings.description();
+		this.settings = settings;
+		this.confirmationLogger = new ConfirmationLogger(settings);
 		this.listener = listener;
 		this.timer = timer;
-		this.monitor = new SentinelMonitor(factory, this::disconnectIfMasterReplaced);
+		this.monitor = new SentinelMonitor(factory, this::disconnectIfMasterReplaced, this::confirmWrites);
 	}
 
 	void start() {
@@ -80,6 +86,22 @@ final class FailoverCoordinator {
 		}
 	}
 
+	private void confirmWrites() {
+		Target latest = this.target;
+		ConfirmationBarrier barrier = (latest != null) ? latest.connections().confirmationBarrier() : null;
+		if (barrier != null) {
+			barrier.onSentinelReport();
+		}
+	}
+
+	/**
+	 * A single listed sentinel may stand for any number of others, so its reports would
+	 * prove nothing.
+	 */
+	private boolean needsConfirmation() {
+		return this.settings.minAcks() == null && this.monitor.hasSeveralSentinels();
+	}
+
 	/** Waits until the sentinels report a master, and returns it. */
 	MasterConfiguration awaitMaster() throws InterruptedException {
 		this.recovery.suspendPruning();
@@ -88,7 +110,8 @@ final class FailoverCoordinator {
 
 	/** Begins a connection attempt, which ends as soon as its master is replaced. */
 	SentinelMaster beginAttempt(MasterConfiguration selected) {
-		SentinelMaster master = new SentinelMaster(selected, this.monitor.uri(selected), new CompletableFuture<>());
+		SentinelMaster master = new SentinelMaster(selected, this.monitor.uri(selected), new CompletableFuture<>(),
+				needsConfirmation());
 		this.attempted = master;
 		disconnectIfMasterReplaced(); // A poller may have missed the new attempt.
 		return master;
@@ -98,13 +121,17 @@ final class FailoverCoordinator {
 	 * Abandons the given connections as soon as their master is replaced. This precedes
 	 * their first script, which hangs if a shutdown hook has paused that master.
 	 */
-	void watch(MasterConfiguration selected, ConnectionSet connections) {
+	void watch(MasterConfiguration selected, ServerConnections connections) {
+		if (needsConfirmation()) {
+			connections.setConfirmationBarrier(new ConfirmationBarrier(connections, selected, this.monitor,
+					this.settings, this.confirmationLogger));
+		}
 		Target former = this.target;
 		this.target = new Target(selected, connections);
 		disconnectIfMasterReplaced(); // The sentinels may have done so while connecting.
 		if (this.phase != Phase.STARTING && former != null && isFailover(former.master(), selected)) {
 			this.phase = Phase.RESTORING;
-			logger.info("Following the Sentinel failover of {} to the master at {}", this.description,
+			logger.info("Following the Sentinel failover of {} to the master at {}", this.settings.description(),
 					selected.address());
 		}
 	}

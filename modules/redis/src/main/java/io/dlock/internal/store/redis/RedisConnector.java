@@ -246,7 +246,7 @@ final class RedisConnector {
 		try (ConnectionSet connections = openWithTimeout(master)) {
 			opened = true;
 			if (this.failover != null && master != null) {
-				this.failover.watch(master, connections);
+				this.failover.watch(master, (ServerConnections) connections);
 			}
 			RedisKeys keys = this.settings.keys();
 			connections.subscribe(keys.channel(this.instanceId), keys.lock(this.instanceId));

@@ -9,6 +9,7 @@ import java.util.function.Function;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.GrantId;
+import io.dlock.internal.store.Handover;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreListener;
@@ -71,7 +72,17 @@ public class RedisLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<AcquireResult> acquire(AcquireRequest request) {
-		return execute((connections) -> acquire(connections, request));
+		return execute((connections) -> {
+			ConfirmationBarrier barrier = connections.confirmationBarrier();
+			if (barrier == null || barrier.hasConfirmedRecently()) {
+				return acquire(connections, request);
+			}
+			// An instance that cannot confirm must not take a lock, a place in its queue
+			// or
+			// the execution of a job from the instances that can.
+			return connections.delayAcquisition(request.id().toString(), barrier.awaitUrgently())
+				.thenCompose((confirmed) -> acquire(connections, request));
+		});
 	}
 
 	private CompletableFuture<AcquireResult> acquire(ConnectionSet connections, AcquireRequest request) {
@@ -80,43 +91,74 @@ public class RedisLockStore implements LockStore {
 		// A cluster node counts only the subscribers that are connected to it.
 		boolean subscriptionVisible = connections.subscription().isVisible() && !this.factory.isClusterAware();
 		// A notification can carry the grant only if it comes from the server that runs
-		// the scripts, and if no replica has to acknowledge the grant. In a cluster, the
+		// the scripts, and if no replication barrier has to renew it. In a cluster, the
 		// connections would also outlive a failover.
-		boolean acceptsHandover = request.waited() != null && subscriptionVisible && this.settings.minAcks() == 0;
+		boolean acceptsHandover = request.waited() != null && subscriptionVisible && this.settings.requiredAcks() == 0;
 		String secret = acceptsHandover ? connections.dispatcher().nextSecret() : null;
 		return connections
 			.run(LockScript.ACQUIRE, this.keys.all(key), ScriptArguments.acquire(request, subscriptionVisible, secret))
 			.thenApply((reply) -> ScriptReplies.toAcquireResult(key, reply, notified))
-			.thenApply((result) -> expectHandover(connections.dispatcher(), request.id(), secret, result))
+			.thenApply((result) -> expectHandover(connections, request.id(), secret, result))
 			.thenCompose((result) -> protectAgainstFailover(connections, request, result));
 	}
 
-	private static AcquireResult expectHandover(NotificationDispatcher dispatcher, GrantId id, @Nullable String secret,
+	private static AcquireResult expectHandover(ConnectionSet connections, GrantId id, @Nullable String secret,
 			AcquireResult result) {
+		NotificationDispatcher dispatcher = connections.dispatcher();
 		if (secret != null && result instanceof AcquireResult.Queued queued) {
-			return queued.withHandover(dispatcher.expectHandover(id, secret));
+			return queued.withHandover(dispatcher.expectHandover(id, secret)
+				.thenCompose((handover) -> confirmHandover(connections, id, handover)));
 		}
 		dispatcher.forget(id);
 		return result;
 	}
 
-	/** Records the metadata of a grant, and waits for replicas if that is configured. */
+	/** If the confirmation fails, the waiter resends its request and learns why. */
+	private static CompletableFuture<Handover> confirmHandover(ConnectionSet connections, GrantId id,
+			Handover handover) {
+		ConfirmationBarrier barrier = connections.confirmationBarrier();
+		if (barrier == null) {
+			return CompletableFuture.completedFuture(handover);
+		}
+		return barrier.awaitUrgently().thenApply((confirmed) -> handover).whenComplete((delivered, failure) -> {
+			if (failure != null) {
+				connections.dispatcher().reportAsHint(id);
+			}
+		});
+	}
+
+	/**
+	 * Waits for the confirmation of a grant, and only then records its metadata. The
+	 * replay of a claim that was never used would overwrite the job's history on a new
+	 * master.
+	 */
 	private CompletableFuture<AcquireResult> protectAgainstFailover(ConnectionSet connections, AcquireRequest request,
 			AcquireResult result) {
 		if (!(result instanceof AcquireResult.Granted granted)) {
 			return CompletableFuture.completedFuture(result);
 		}
-		Metadata metadata = request.metadata();
-		if (metadata != null) {
-			recordMetadata(request.id().key(),
-					new Metadata(metadata.name(), granted.token(), metadata.value(), metadata.ttl()));
+		RenewRequest grant = new RenewRequest(request.id(), granted.token(), request.ttl(), request.limit());
+		return confirm(connections, grant, ConfirmationBarrier::awaitUrgently).thenApply((confirmed) -> {
+			Metadata metadata = request.metadata();
+			if (metadata != null) {
+				recordMetadata(request.id().key(),
+						new Metadata(metadata.name(), granted.token(), metadata.value(), metadata.ttl()));
+			}
+			return result;
+		});
+	}
+
+	/**
+	 * Completes when a grant that has just been acquired or renewed may be relied on.
+	 * @param wait how to wait for a confirmation barrier, if there is one
+	 */
+	private CompletableFuture<Void> confirm(ConnectionSet connections, RenewRequest grant,
+			Function<ConfirmationBarrier, CompletableFuture<Void>> wait) {
+		if (this.settings.requiredAcks() > 0) {
+			return connections.awaitReplication(grant);
 		}
-		if (this.settings.minAcks() > 0) {
-			return connections
-				.awaitReplication(new RenewRequest(request.id(), granted.token(), request.ttl(), request.limit()))
-				.thenApply((replicated) -> result);
-		}
-		return CompletableFuture.completedFuture(result);
+		ConfirmationBarrier barrier = connections.confirmationBarrier();
+		return (barrier != null) ? wait.apply(barrier) : CompletableFuture.completedFuture(null);
 	}
 
 	@Override
@@ -146,8 +188,17 @@ public class RedisLockStore implements LockStore {
 		return execute((connections) -> {
 			boolean afterFailover = connections.gracePeriod().isActive();
 			return connections.run(LockScript.RENEW, command.keys(), command.arguments(afterFailover))
-				.thenApply(command::toResult);
+				.thenApply(command::toResult)
+				.thenCompose((result) -> confirmRenewal(connections, request, result));
 		});
+	}
+
+	private CompletableFuture<RenewResult> confirmRenewal(ConnectionSet connections, RenewRequest request,
+			RenewResult result) {
+		if (result instanceof RenewResult.Renewed) {
+			return confirm(connections, request, ConfirmationBarrier::await).thenApply((confirmed) -> result);
+		}
+		return CompletableFuture.completedFuture(result);
 	}
 
 	@Override

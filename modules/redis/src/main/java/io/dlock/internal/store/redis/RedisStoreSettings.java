@@ -3,6 +3,8 @@ package io.dlock.internal.store.redis;
 import java.time.Duration;
 import java.util.function.Supplier;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * The settings of a {@link RedisLockStore}.
  *
@@ -13,14 +15,21 @@ import java.util.function.Supplier;
  * @param addressHint supplies a description of how the application's own connection
  * differs, or an empty string. It is appended to connection errors until the store has
  * connected once
- * @param minAcks the number of replicas that must acknowledge a grant before it is used
+ * @param minAcks the number of replicas that must acknowledge a grant or renewal, or
+ * {@code null} for the default: a {@link ConfirmationBarrier} with Sentinel, and none
+ * otherwise
  * @param ackTimeout how long to wait for the acknowledgements; less than the command
- * timeout
+ * timeout if any are required
  * @param subscriptionTestInterval the time between two tests of the subscription, and the
  * time that a test message may take
  */
-public record RedisStoreSettings(String keyPrefix, String description, Supplier<String> addressHint, int minAcks,
-		Duration ackTimeout, Duration subscriptionTestInterval) {
+public record RedisStoreSettings(String keyPrefix, String description, Supplier<String> addressHint,
+		@Nullable Integer minAcks, Duration ackTimeout, Duration subscriptionTestInterval) {
+
+	/** Returns the number of replicas for which a {@link ReplicationBarrier} waits. */
+	int requiredAcks() {
+		return (this.minAcks != null) ? this.minAcks : 0;
+	}
 
 	RedisKeys keys() {
 		return new RedisKeys(this.keyPrefix);

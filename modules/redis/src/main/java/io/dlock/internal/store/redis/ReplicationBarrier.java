@@ -11,9 +11,14 @@ import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 
 /**
- * Holds back a grant until {@code dlock.replicas.min-acks} replicas have acknowledged it.
- * {@code WAIT} blocks its connection, so the barrier has a dedicated one. It also covers
- * only the writes of that connection, so the grant is renewed there first.
+ * Holds back a grant or renewal until {@code dlock.replicas.min-acks} replicas have
+ * acknowledged it. {@code WAIT} blocks its connection, so the barrier has a dedicated
+ * one. It also covers only the writes of that connection, so the grant is renewed there
+ * first.
+ * <p>
+ * The {@link ConfirmationBarrier} saves that round trip by publishing a message instead.
+ * This barrier cannot: a cluster does not replicate messages, and only the renewal proves
+ * that the connection leads to the master that has the grant.
  */
 final class ReplicationBarrier {
 
@@ -56,17 +61,17 @@ final class ReplicationBarrier {
 		}
 		if (this.latestWait.isDone()) {
 			this.latestWait = this.commands
-				.waitForReplication(this.settings.minAcks(), this.settings.ackTimeout().toMillis())
+				.waitForReplication(this.settings.requiredAcks(), this.settings.ackTimeout().toMillis())
 				.toCompletableFuture();
 		}
 		return this.latestWait;
 	}
 
 	private void assertEnoughAcks(long acks) {
-		if (acks < this.settings.minAcks()) {
+		if (acks < this.settings.requiredAcks()) {
 			throw new CommandRejectedException(
 					"%s of the %s replicas required by dlock.replicas.min-acks acknowledged the lock within %s ms"
-						.formatted(acks, this.settings.minAcks(), this.settings.ackTimeout().toMillis()));
+						.formatted(acks, this.settings.requiredAcks(), this.settings.ackTimeout().toMillis()));
 		}
 	}
 

@@ -18,8 +18,10 @@ import io.lettuce.core.api.StatefulConnection;
  * @param configuration the master as the sentinels reported it
  * @param uri the address and the client settings
  * @param replaced completes with a description when the sentinels report another master
+ * @param needsConfirmation whether its grants pass through a {@link ConfirmationBarrier}
  */
-record SentinelMaster(MasterConfiguration configuration, RedisURI uri, CompletableFuture<String> replaced) {
+record SentinelMaster(MasterConfiguration configuration, RedisURI uri, CompletableFuture<String> replaced,
+		boolean needsConfirmation) {
 
 	/** Blocks until a connection is open, and fails early if this master is replaced. */
 	<C extends StatefulConnection<String, String>> C connect(Function<RedisURI, CompletionStage<C>> connector) {

@@ -4,6 +4,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future;
 
 import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.StoreTimer;
@@ -25,6 +27,9 @@ final class ServerConnections extends ConnectionSet {
 
 	private final StatefulRedisConnection<String, String> connection;
 
+	/** Dedicated to {@code WAIT}, which blocks. Present only if there is a barrier. */
+	private final @Nullable StatefulRedisConnection<String, String> barrierConnection;
+
 	/** Present only if grants need the acknowledgement of replicas. */
 	private final @Nullable ReplicationBarrier replicationBarrier;
 
@@ -35,15 +40,27 @@ final class ServerConnections extends ConnectionSet {
 	ServerConnections(StoreTimer timer, RedisClient client, @Nullable SentinelMaster master,
 			RedisStoreSettings settings, Duration commandTimeout, NotificationDispatcher dispatcher) {
 		super(timer, commandTimeout, () -> connectPubSub(client, master), dispatcher);
+		boolean needsAcks = settings.requiredAcks() > 0;
 		try {
-			this.connection = connect(client, master);
-			this.replicationBarrier = (settings.minAcks() > 0)
-					? new ReplicationBarrier(timer, connect(client, master), settings, timeout()) : null;
+			if (master != null && (needsAcks || master.needsConfirmation())) {
+				// In parallel, because holders have only a grace period to reconnect.
+				CompletionStage<StatefulRedisConnection<String, String>> opening = client
+					.connectAsync(ExactUtf8Codec.INSTANCE, master.uri());
+				this.connection = connectAlongside(opening, client, master);
+				this.barrierConnection = register(master.connect((uri) -> opening));
+			}
+			else {
+				this.connection = connect(client, master);
+				this.barrierConnection = needsAcks ? connect(client, master) : null;
+			}
 		}
 		catch (RuntimeException | Error ex) {
 			close();
 			throw ex;
 		}
+		this.replicationBarrier = needsAcks
+				? new ReplicationBarrier(timer, Objects.requireNonNull(this.barrierConnection), settings, timeout())
+				: null;
 		if (master != null) {
 			CompletableFuture<Void> unused = master.replaced().thenAccept(this::abandon);
 		}
@@ -68,6 +85,27 @@ final class ServerConnections extends ConnectionSet {
 				: client.connect(ExactUtf8Codec.INSTANCE));
 	}
 
+	/** Opens a connection, and closes the one that is still opening if that fails. */
+	private StatefulRedisConnection<String, String> connectAlongside(
+			CompletionStage<StatefulRedisConnection<String, String>> opening, RedisClient client,
+			SentinelMaster master) {
+		try {
+			return connect(client, master);
+		}
+		catch (RuntimeException | Error ex) {
+			CompletionStage<Void> unused = opening.thenCompose(StatefulRedisConnection::closeAsync);
+			throw ex;
+		}
+	}
+
+	@Override
+	void keepAlive() {
+		if (this.barrierConnection != null) {
+			// Unlike PING, this command needs no additional permission.
+			Future<?> unused = this.barrierConnection.async().time();
+		}
+	}
+
 	@Override
 	void connectionClosed() {
 		abandon("a connection was closed");
@@ -90,7 +128,11 @@ final class ServerConnections extends ConnectionSet {
 		return sendMonitored(barrier, () -> barrier.await(grant), this::abandonAsUnresponsive);
 	}
 
-	private void abandonAsUnresponsive() {
+	RedisAsyncCommands<String, String> barrierCommands() {
+		return Objects.requireNonNull(this.barrierConnection).async();
+	}
+
+	void abandonAsUnresponsive() {
 		abandon("the connection was unresponsive for " + timeout().toMillis() + " ms");
 	}
 

@@ -67,7 +67,7 @@ final class SubscriptionMonitor {
 			while (!this.stopSignal.await(this.settings.subscriptionTestInterval().toNanos(), TimeUnit.NANOSECONDS)) {
 				ConnectionSet connections = this.currentConnections.get();
 				if (connections != null && !connections.isLost()) {
-					testAndRepair(connections.subscription());
+					testAndRepair(connections);
 				}
 			}
 		}
@@ -76,10 +76,12 @@ final class SubscriptionMonitor {
 		}
 	}
 
-	private void testAndRepair(Subscription subscription) {
+	private void testAndRepair(ConnectionSet connections) {
+		Subscription subscription = connections.subscription();
 		RedisKeys keys = this.settings.keys();
 		String channel = keys.channel(this.instanceId);
 		try {
+			connections.keepAlive();
 			boolean wasWorking = subscription.problem() == null;
 			boolean wasVisible = subscription.isVisible();
 			subscription.test(channel, keys.lock(this.instanceId + ":" + this.keyIndex),

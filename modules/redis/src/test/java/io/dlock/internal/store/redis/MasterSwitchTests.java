@@ -32,6 +32,7 @@ import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 /**
@@ -131,6 +132,20 @@ class MasterSwitchTests extends RedisTestSupport {
 		assertThat(newcomer.describe("active").metadata().get("state")).endsWith("running");
 		assertThat(newcomer.tryAcquire("kept", 1, LONG_TTL)).isEqualTo(new AcquireResult.Held("a"));
 		assertThat(this.promoted.hasLock("kept")).isTrue();
+	}
+
+	@Test
+	@Tag("slow")
+	void claimThatNoReplicaAcknowledgedIsNotRestored() {
+		RedisSentinelConfiguration configuration = new RedisSentinelConfiguration().master("mymaster")
+			.sentinel("127.0.0.1", this.sentinels.get(0).port());
+		StoreClient client = StoreClient.start("a", store(closeAfterTest(TestConnectionFactories.to(configuration)),
+				new RedisStoreSettings("dlock:", "Redis", () -> "", 1, Duration.ofMillis(50), Duration.ofHours(1))));
+		assertThatThrownBy(() -> client.tryAcquireWithMetadata("job", 1, 0, "running")).rootCause()
+			.hasMessageContaining("min-acks");
+		announceFailover(0, 1, 2);
+		awaitSwitch(client);
+		assertThat(connect("b").describe("job").metadata()).isEmpty();
 	}
 
 	@Test

@@ -34,7 +34,7 @@ import static org.awaitility.Awaitility.await;
 @Tag("valkey")
 class PermissionTests extends RedisTestSupport {
 
-	private static final List<String> CLIENT_COMMANDS = List.of("eval", "evalsha", "subscribe", "scan");
+	private static final List<String> CLIENT_COMMANDS = List.of("eval", "evalsha", "subscribe", "scan", "wait");
 
 	// The permissions that docs/operations/redis.md recommends
 
@@ -59,6 +59,7 @@ class PermissionTests extends RedisTestSupport {
 	@Test
 	void replicaAcksRequireWaitPermission() throws IOException {
 		setDocumentedUser();
+		this.server.cli("ACL", "SETUSER", "dlock", "-wait");
 		StoreClient one = startDocumented("one", 1, 0);
 		assertThatThrownBy(() -> one.acquire(KEY, 1, LONG_TTL)).rootCause().hasMessageContaining("NOPERM");
 		this.server.cli("ACL", "SETUSER", "dlock", "+wait");

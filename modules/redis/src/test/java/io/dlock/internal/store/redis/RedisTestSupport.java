@@ -70,16 +70,16 @@ abstract class RedisTestSupport {
 	}
 
 	final LockStore store(LettuceConnectionFactory factory) {
-		return store(factory,
-				new RedisStoreSettings("dlock:", "Test Redis", () -> "", 0, Duration.ZERO, Duration.ofHours(1)));
+		return store(factory, new RedisStoreSettings("dlock:", "Test Redis", () -> "", null, Duration.ofMillis(500),
+				Duration.ofHours(1)));
 	}
 
 	/**
 	 * Returns a store that tests its subscription. The others do so only once an hour.
 	 */
 	final LockStore monitoredStore(LettuceConnectionFactory factory) {
-		return store(factory,
-				new RedisStoreSettings("dlock:", "Test Redis", () -> "", 0, Duration.ZERO, Duration.ofMillis(250)));
+		return store(factory, new RedisStoreSettings("dlock:", "Test Redis", () -> "", null, Duration.ofMillis(500),
+				Duration.ofMillis(250)));
 	}
 
 	final LockStore store(LettuceConnectionFactory factory, RedisStoreSettings settings) {

@@ -115,25 +115,41 @@ class ReplicaAcksTests {
 		await().until(() -> isAvailable(this.here) && isAvailable(this.elsewhere));
 	}
 
+	/** The replica may have been promoted, and would then let the lock expire. */
 	@Test
 	@Tag("slow")
-	void heldLocksAreRenewedWhileAcquisitionsWaitForReplica() throws Exception {
+	void heldLockExpiresWhileAcquisitionsWaitForReplica() throws Exception {
 		Lease held = this.here.lock("held").acquire();
 		this.replica.pause();
 		List<CompletableFuture<Optional<Lease>>> waiting = Stream.of("a", "b", "c")
 			.map((key) -> this.here.lock(key, Duration.ofSeconds(10)).tryAcquireAsync(Duration.ofSeconds(30)))
 			.toList();
-		long end = System.nanoTime() + Duration.ofSeconds(4).toNanos();
-		await().until(() -> {
-			held.assertHeld();
-			return System.nanoTime() - end > 0;
-		});
+		await().until(() -> !held.isValid());
 		assertThat(waiting).noneMatch(CompletableFuture::isDone);
 		this.replica.resume();
 		for (CompletableFuture<Optional<Lease>> each : waiting) {
 			Timing.await(each).orElseThrow().close();
 		}
 		held.close();
+	}
+
+	@Test
+	@Tag("slow")
+	void idleTimeoutClosesNoConnection() {
+		this.master.cli("CONFIG", "SET", "timeout", "2");
+		List<String> connections = dlockConnections();
+		assertThat(connections).as("three for each instance").hasSize(6);
+		await().during(Duration.ofSeconds(4))
+			.atMost(Duration.ofSeconds(20))
+			.until(() -> dlockConnections().equals(connections));
+	}
+
+	private List<String> dlockConnections() {
+		return this.master.cli("CLIENT", "LIST")
+			.lines()
+			.filter((client) -> !client.contains("flags=S") && !client.contains("cmd=client"))
+			.map((client) -> client.substring(0, client.indexOf(' ')))
+			.toList();
 	}
 
 	private static boolean isAvailable(TestApplication node) {

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -60,12 +61,22 @@ public final class SentinelMonitor {
 
 	private final Runnable onMasterChange;
 
+	private final Runnable onReport;
+
 	private final List<SentinelPoller> pollers = new ArrayList<>();
 
 	/** The sentinels whose current outage has been logged. */
 	private final Set<String> loggedOutages = ConcurrentHashMap.newKeySet();
 
 	private final AtomicBoolean unlistedSentinelsLogged = new AtomicBoolean();
+
+	/** The latest poll to which each sentinel has responded, by its address. */
+	private final Map<String, Poll> latestPolls = new ConcurrentHashMap<>();
+
+	/** Whether any sentinel has disclosed the number of replicas. */
+	private volatile boolean topologySeen;
+
+	private volatile boolean replicaSeen;
 
 	/** Guards the remaining fields. */
 	private final ReentrantLock lock = new ReentrantLock();
@@ -90,8 +101,9 @@ public final class SentinelMonitor {
 	/**
 	 * Creates a monitor for the sentinels of a connection factory.
 	 * @param onMasterChange called on a polling thread when the master has been replaced
+	 * @param onReport called on a polling thread whenever a sentinel has named a master
 	 */
-	public SentinelMonitor(LettuceConnectionFactory factory, Runnable onMasterChange) {
+	public SentinelMonitor(LettuceConnectionFactory factory, Runnable onMasterChange, Runnable onReport) {
 		RedisSentinelConfiguration configuration = Objects.requireNonNull(factory.getSentinelConfiguration());
 		RedisCredentialsProviderFactory credentials = factory.getClientConfiguration()
 			.getRedisCredentialsProviderFactory()
@@ -103,6 +115,7 @@ public final class SentinelMonitor {
 		this.database = factory.getDatabase();
 		this.masterCredentials = Objects.requireNonNull(credentials.createCredentialsProvider(configuration));
 		this.onMasterChange = onMasterChange;
+		this.onReport = onReport;
 		RedisCredentialsProvider sentinelCredentials = credentials.createSentinelCredentialsProvider(configuration);
 		String masterName = Objects.requireNonNull(Objects.requireNonNull(configuration.getMaster()).getName());
 		for (RedisNode node : configuration.getSentinels()) {
@@ -111,8 +124,8 @@ public final class SentinelMonitor {
 			String sentinel = node.asString();
 			this.pollers.add(new SentinelPoller(() -> (RedisClient) factory.getRequiredNativeClient(), uri,
 					factory.getClientConfiguration().getCommandTimeout(), masterName,
-					(master) -> handleReport(sentinel, master), (failure) -> handleFailure(sentinel, failure),
-					this::warnOfUnlistedSentinels));
+					(master, requestedAt) -> handleReport(sentinel, master, requestedAt),
+					(failure) -> handleFailure(sentinel, failure), this::handleTopology));
 		}
 	}
 
@@ -141,7 +154,7 @@ public final class SentinelMonitor {
 		this.pollers.forEach(SentinelPoller::start);
 	}
 
-	private void handleReport(String sentinel, MasterConfiguration master) {
+	private void handleReport(String sentinel, MasterConfiguration master, long requestedAt) {
 		boolean masterChanged;
 		String disagreement;
 		this.lock.lock();
@@ -158,6 +171,8 @@ public final class SentinelMonitor {
 		if (masterChanged) {
 			this.onMasterChange.run();
 		}
+		this.latestPolls.put(sentinel, new Poll(master, requestedAt));
+		this.onReport.run();
 		if (this.loggedOutages.remove(sentinel)) {
 			logger.info("Sentinel {} is available again", sentinel);
 		}
@@ -220,6 +235,14 @@ public final class SentinelMonitor {
 		}
 	}
 
+	private void handleTopology(SentinelPoller.Topology topology) {
+		if (topology.replicas() > 0) {
+			this.replicaSeen = true;
+		}
+		this.topologySeen = true;
+		warnOfUnlistedSentinels(topology.sentinels());
+	}
+
 	private void warnOfUnlistedSentinels(int sentinels) {
 		if (sentinels > this.pollers.size() && this.unlistedSentinelsLogged.compareAndSet(false, true)) {
 			logger.warn("{} sentinels monitor the master, but this instance polls only {}, so it can miss a failover "
@@ -272,6 +295,40 @@ public final class SentinelMonitor {
 			.stream()
 			.map((failure) -> failure.getKey() + ": " + RedisErrors.describe(failure.getValue()))
 			.collect(Collectors.joining("; ", "no sentinel reported the master (", ")")));
+	}
+
+	public boolean hasSeveralSentinels() {
+		return this.sentinels.size() > 1;
+	}
+
+	/**
+	 * Returns {@code false} only if the sentinels have always reported a master without
+	 * replicas. If their ACL denies that information, a replica is assumed.
+	 */
+	public boolean mayHaveReplica() {
+		return !this.topologySeen || this.replicaSeen;
+	}
+
+	/** Polls each sentinel once more, without waiting for the regular interval. */
+	public void pollSoon() {
+		this.pollers.forEach(SentinelPoller::pollSoon);
+	}
+
+	/**
+	 * Returns the latest {@link System#nanoTime()} since which half of all sentinels,
+	 * rounded up, have been polled and have named the given server. If three sentinels
+	 * were polled 10, 40 and 900 ms ago, that is 40 ms ago.
+	 */
+	public OptionalLong namedByHalfSince(MasterConfiguration server) {
+		long now = System.nanoTime();
+		long[] ages = this.latestPolls.values()
+			.stream()
+			.filter((poll) -> poll.master().hasSameAddress(server))
+			.mapToLong((poll) -> now - poll.requestedAt())
+			.sorted()
+			.toArray();
+		int half = (this.sentinels.size() + 1) / 2;
+		return (ages.length >= half) ? OptionalLong.of(now - ages[half - 1]) : OptionalLong.empty();
 	}
 
 	/** Returns whether the given server is still the master of a running store. */
@@ -339,6 +396,9 @@ public final class SentinelMonitor {
 		for (SentinelPoller poller : this.pollers) {
 			poller.awaitStop(Duration.ofNanos(deadline - System.nanoTime()));
 		}
+	}
+
+	private record Poll(MasterConfiguration master, long requestedAt) {
 	}
 
 }

@@ -3,13 +3,15 @@ package io.dlock.internal.store.redis.sentinel;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
-import java.util.function.IntConsumer;
+import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
 
 import io.dlock.internal.store.StoreTimer;
@@ -31,11 +33,14 @@ final class SentinelPoller {
 
 	static final Duration INTERVAL = Duration.ofMillis(100);
 
+	/** Limits the load that {@link #pollSoon()} puts on a sentinel. */
+	private static final Duration MIN_INTERVAL = Duration.ofMillis(10);
+
 	/**
 	 * The epoch can change while the address does not, for example if the sentinel learns
 	 * of a failover and the failback in one step.
 	 */
-	private static final int POLLS_PER_EPOCH_REFRESH = 5;
+	private static final Duration EPOCH_REFRESH_INTERVAL = Duration.ofMillis(500);
 
 	private static final Duration RETRY_DELAY = Duration.ofMillis(250);
 
@@ -53,12 +58,15 @@ final class SentinelPoller {
 
 	private final String masterName;
 
-	private final Consumer<MasterConfiguration> onReport;
+	/** Receives the master, and the {@link System#nanoTime()} before the request. */
+	private final ObjLongConsumer<MasterConfiguration> onReport;
 
 	private final Consumer<Throwable> onFailure;
 
-	/** Receives the number of sentinels that this one knows of, including itself. */
-	private final IntConsumer onSentinelCount;
+	private final Consumer<Topology> onTopology;
+
+	/** Holds an element while an early poll has been requested. */
+	private final BlockingQueue<Boolean> earlyPoll = new ArrayBlockingQueue<>(1);
 
 	private final Thread thread = StoreTimer.newThread("dlock-sentinel", this::run);
 
@@ -68,18 +76,24 @@ final class SentinelPoller {
 	private volatile Future<Void> closed = CompletableFuture.completedFuture(null);
 
 	SentinelPoller(Supplier<RedisClient> client, RedisURI sentinel, Duration commandTimeout, String masterName,
-			Consumer<MasterConfiguration> onReport, Consumer<Throwable> onFailure, IntConsumer onSentinelCount) {
+			ObjLongConsumer<MasterConfiguration> onReport, Consumer<Throwable> onFailure,
+			Consumer<Topology> onTopology) {
 		this.client = client;
 		this.sentinel = sentinel;
 		this.commandTimeout = commandTimeout;
 		this.masterName = masterName;
 		this.onReport = onReport;
 		this.onFailure = onFailure;
-		this.onSentinelCount = onSentinelCount;
+		this.onTopology = onTopology;
 	}
 
 	void start() {
 		this.thread.start();
+	}
+
+	/** Requests one poll that begins after this call, ahead of the regular schedule. */
+	void pollSoon() {
+		this.earlyPoll.offer(true);
 	}
 
 	void stop() {
@@ -147,22 +161,27 @@ final class SentinelPoller {
 	private void poll(RedisSentinelAsyncCommands<String, String> commands)
 			throws ExecutionException, InterruptedException {
 		MasterConfiguration known = null;
-		for (long poll = 0; !this.stopped; poll++) {
+		long epochReadAt = System.nanoTime();
+		while (!this.stopped) {
+			long requestedAt = System.nanoTime();
 			MasterConfiguration reported = readAddress(commands);
-			if (known == null || !known.hasSameAddress(reported) || isEpochRefreshDue(known, poll)) {
+			if (known == null || !known.hasSameAddress(reported)
+					|| isEpochRefreshDue(known, requestedAt - epochReadAt)) {
 				long epoch = readEpoch(commands);
 				if (!readAddress(commands).hasSameAddress(reported)) {
 					continue; // After a failover, the epoch may not match.
 				}
 				known = reported.withEpoch(epoch);
+				epochReadAt = requestedAt;
 			}
-			this.onReport.accept(known);
-			Thread.sleep(INTERVAL.toMillis());
+			this.onReport.accept(known, requestedAt);
+			Thread.sleep(MIN_INTERVAL.toMillis());
+			this.earlyPoll.poll(INTERVAL.minus(MIN_INTERVAL).toMillis(), TimeUnit.MILLISECONDS);
 		}
 	}
 
-	private static boolean isEpochRefreshDue(MasterConfiguration known, long poll) {
-		return known.hasEpoch() && poll % POLLS_PER_EPOCH_REFRESH == 0;
+	private static boolean isEpochRefreshDue(MasterConfiguration known, long ageNanos) {
+		return known.hasEpoch() && ageNanos >= EPOCH_REFRESH_INTERVAL.toNanos();
 	}
 
 	private MasterConfiguration readAddress(RedisSentinelAsyncCommands<String, String> commands)
@@ -184,7 +203,8 @@ final class SentinelPoller {
 			throws ExecutionException, InterruptedException {
 		try {
 			Map<String, String> state = await(commands.master(this.masterName), this.commandTimeout);
-			this.onSentinelCount.accept(1 + Integer.parseInt(state.getOrDefault("num-other-sentinels", "0")));
+			this.onTopology.accept(new Topology(1 + Integer.parseInt(state.getOrDefault("num-other-sentinels", "0")),
+					Integer.parseInt(state.getOrDefault("num-slaves", "0"))));
 			String epoch = state.get("config-epoch");
 			return (epoch != null) ? Long.parseLong(epoch) : MasterConfiguration.UNKNOWN_EPOCH;
 		}
@@ -203,6 +223,15 @@ final class SentinelPoller {
 		catch (TimeoutException ex) {
 			throw new RedisConnectionException("timed out after " + timeout.toMillis() + " ms");
 		}
+	}
+
+	/**
+	 * The servers that a sentinel knows of, whether or not they are reachable.
+	 *
+	 * @param sentinels the number of sentinels, including the one that reports
+	 * @param replicas the number of replicas
+	 */
+	record Topology(int sentinels, int replicas) {
 	}
 
 }

@@ -45,8 +45,8 @@ class SentinelPollerTests {
 				RedisClient client = RedisClient.create(this.resources)) {
 			CompletableFuture<MasterConfiguration> report = new CompletableFuture<>();
 			SentinelPoller poller = new SentinelPoller(() -> client, RedisURI.create(sentinel.host(), sentinel.port()),
-					Duration.ofMinutes(1), "mymaster", report::complete, (failure) -> {
-					}, (sentinels) -> {
+					Duration.ofMinutes(1), "mymaster", (master, requestedAt) -> report.complete(master), (failure) -> {
+					}, (topology) -> {
 					});
 			poller.start();
 			await().until(report::isDone);

@@ -1,0 +1,217 @@
+package io.dlock.internal.store.redis;
+
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+
+import io.dlock.internal.store.CommandRejectedException;
+import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
+import io.dlock.internal.store.redis.sentinel.SentinelMonitor;
+import io.lettuce.core.api.async.RedisAsyncCommands;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Holds back the grants and renewals of a Sentinel master until they are confirmed, so
+ * that a master that is cut off together with this instance grants nothing. Either of two
+ * responses confirms all writes that had completed before it was requested:
+ * <ul>
+ * <li>A replica acknowledges them, so they exist beyond the master.
+ * <li>Half of the sentinels name this master. A failover needs at least one of those
+ * sentinels, so this instance will learn of it and restore its locks.
+ * </ul>
+ * If {@code dlock.replicas.min-acks} is set, the {@link ReplicationBarrier} applies
+ * instead. This class is thread-safe.
+ */
+final class ConfirmationBarrier {
+
+	/**
+	 * If {@code WAIT} takes longer than this, an additional poll of the sentinels is
+	 * likely to be faster.
+	 */
+	private static final long SLOW_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+	/** The regular polls alone provide five confirmations in this time. */
+	private static final long RECENT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+	private final ServerConnections connections;
+
+	private final MasterConfiguration master;
+
+	private final SentinelMonitor sentinels;
+
+	private final ConfirmationLogger logger;
+
+	/** Has no subscribers, but matches the channel pattern of the documented ACL. */
+	private final String channel;
+
+	/** Ends before a timeout of the client, which would discard the response. */
+	private final Duration waitTimeout;
+
+	/** The unconfirmed writes, oldest first. Guarded by {@code this}. */
+	private final Deque<Write> unconfirmed = new ArrayDeque<>();
+
+	/** When the outstanding {@code WAIT} was sent, if any. Guarded by {@code this}. */
+	private @Nullable Long waitSentAt;
+
+	/** Whether the previous {@code WAIT} failed or was slow. Guarded by {@code this}. */
+	private boolean lastWaitSlow;
+
+	/** When the latest confirmation was requested. Written under {@code this}. */
+	private volatile long confirmedUntil = System.nanoTime() - RECENT_NANOS;
+
+	ConfirmationBarrier(ServerConnections connections, MasterConfiguration master, SentinelMonitor sentinels,
+			RedisStoreSettings settings, ConfirmationLogger logger) {
+		this.connections = connections;
+		this.master = master;
+		this.sentinels = sentinels;
+		this.logger = logger;
+		this.channel = settings.keys().channel("confirmation");
+		Duration limit = connections.timeout().dividedBy(2);
+		this.waitTimeout = (settings.ackTimeout().compareTo(limit) < 0) ? settings.ackTimeout() : limit;
+	}
+
+	/** Returns whether a failover is possible, which takes a replica. */
+	boolean isRequired() {
+		return this.sentinels.mayHaveReplica();
+	}
+
+	/** Returns whether a write that completed now could expect to be confirmed. */
+	boolean hasConfirmedRecently() {
+		return System.nanoTime() - this.confirmedUntil < RECENT_NANOS;
+	}
+
+	/**
+	 * Completes when the writes that have completed so far are confirmed, and fails after
+	 * the command timeout otherwise.
+	 */
+	CompletableFuture<Void> await() {
+		Write write = enqueue();
+		askReplicas();
+		return this.connections.withTimeout(write.confirmation()).exceptionally((timeout) -> {
+			discard(write);
+			throw new CommandRejectedException(
+					"neither a replica nor half of the sentinels confirmed the master at %s within %s ms, so it may be cut off from them"
+						.formatted(this.master.address(), this.connections.timeout().toMillis()));
+		});
+	}
+
+	/**
+	 * Like {@link #await()}, for a caller that is waiting for a lock. If the replicas are
+	 * slow, the sentinels are polled ahead of their schedule.
+	 */
+	CompletableFuture<Void> awaitUrgently() {
+		CompletableFuture<Void> result = await();
+		if (areReplicasSlow()) {
+			this.sentinels.pollSoon();
+		}
+		return result;
+	}
+
+	private synchronized Write enqueue() {
+		Write write = new Write(System.nanoTime(), new CompletableFuture<>());
+		this.unconfirmed.add(write);
+		return write;
+	}
+
+	private synchronized void discard(Write write) {
+		this.unconfirmed.remove(write);
+	}
+
+	/** Called on a polling thread after each response of a sentinel. */
+	void onSentinelReport() {
+		this.sentinels.namedByHalfSince(this.master).ifPresent(this::confirmBefore);
+	}
+
+	/** Confirms the writes that completed before the given {@link System#nanoTime()}. */
+	private void confirmBefore(long requestedAt) {
+		if (this.connections.isLost()) {
+			return; // Another sentinel may have reported a failover already.
+		}
+		List<Write> confirmed = new ArrayList<>();
+		synchronized (this) {
+			if (requestedAt - this.confirmedUntil > 0) {
+				this.confirmedUntil = requestedAt;
+			}
+			while (!this.unconfirmed.isEmpty() && requestedAt - this.unconfirmed.getFirst().completedAt() > 0) {
+				confirmed.add(this.unconfirmed.removeFirst());
+			}
+		}
+		confirmed.forEach((write) -> write.confirmation().complete(null));
+	}
+
+	// Replicas
+
+	/**
+	 * Sends {@code WAIT} unless one is outstanding. Redis runs the commands of a
+	 * connection one at a time, so the writes that arrive meanwhile share the next one.
+	 */
+	private void askReplicas() {
+		long sentAt;
+		synchronized (this) {
+			if (this.waitSentAt != null || this.unconfirmed.isEmpty() || this.connections.isLost()) {
+				return;
+			}
+			sentAt = System.nanoTime();
+			this.waitSentAt = sentAt;
+		}
+		CompletableFuture<Long> unused = countAcks().whenComplete((acks, failure) -> onAcks(sentAt, acks, failure));
+	}
+
+	/**
+	 * {@code WAIT} covers the replication stream only up to the last write of its own
+	 * connection. A message counts as such a write, and changes no lock if it arrives
+	 * late. Without it, Redis 8 and Valkey report a paused replica as up to date.
+	 */
+	private CompletableFuture<Long> countAcks() {
+		try {
+			RedisAsyncCommands<String, String> commands = this.connections.barrierCommands();
+			CompletableFuture<Long> published = this.connections.sendMonitored(this,
+					() -> this.connections.withTimeout(commands.publish(this.channel, "").toCompletableFuture()),
+					this.connections::abandonAsUnresponsive);
+			// A timeout of 0 would wait forever.
+			CompletableFuture<Long> acks = this.connections.withTimeout(
+					commands.waitForReplication(1, Math.max(1, this.waitTimeout.toMillis())).toCompletableFuture());
+			return published.thenCombine(acks, (subscribers, count) -> count);
+		}
+		catch (RuntimeException | Error ex) {
+			// Otherwise this WAIT would appear to be outstanding forever.
+			return CompletableFuture.failedFuture(ex);
+		}
+	}
+
+	private void onAcks(long sentAt, @Nullable Long acks, @Nullable Throwable failure) {
+		boolean acknowledged = acks != null && acks > 0;
+		boolean newerWrites;
+		synchronized (this) {
+			this.waitSentAt = null;
+			this.lastWaitSlow = !acknowledged || System.nanoTime() - sentAt > SLOW_WAIT_NANOS;
+			newerWrites = !this.unconfirmed.isEmpty() && this.unconfirmed.getLast().completedAt() - sentAt >= 0;
+		}
+		if (acknowledged) {
+			confirmBefore(sentAt);
+			this.logger.onAcknowledged();
+		}
+		else if (failure == null) {
+			this.logger.onNotAcknowledged(this.master, this.waitTimeout);
+		}
+		else {
+			this.logger.onWaitFailed(failure);
+		}
+		// A denied command fails immediately, so retrying it would be a busy loop.
+		if (failure == null || newerWrites) {
+			askReplicas();
+		}
+	}
+
+	private synchronized boolean areReplicasSlow() {
+		return this.lastWaitSlow || (this.waitSentAt != null && System.nanoTime() - this.waitSentAt > SLOW_WAIT_NANOS);
+	}
+
+	private record Write(long completedAt, CompletableFuture<Void> confirmation) {
+	}
+
+}

@@ -1,0 +1,329 @@
+package io.dlock.internal.store.redis;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+import io.dlock.internal.store.AcquireResult;
+import io.dlock.internal.store.Handover;
+import io.dlock.internal.store.LockStore.RenewRequest;
+import io.dlock.internal.store.RenewResult;
+import io.dlock.internal.store.StoreClient;
+import io.dlock.testing.CommandRecorder;
+import io.dlock.testing.RedisDocumentation;
+import io.dlock.testing.RedisServer;
+import io.dlock.testing.TcpProxy;
+import io.dlock.testing.TestConnectionFactories;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIf;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.data.redis.connection.RedisSentinelConfiguration;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+/**
+ * Tests for {@link ConfirmationBarrier}. Three proxies stand in for the sentinels. They
+ * lead to one real sentinel, which cannot start a failover by itself.
+ */
+@EnabledIf(value = "io.dlock.testing.RedisServer#isInstalled", disabledReason = RedisServer.NOT_INSTALLED)
+@ExtendWith(OutputCaptureExtension.class)
+@Tag("valkey")
+@Tag("slow")
+class ConfirmationBarrierTests extends RedisTestSupport {
+
+	private static final Pattern COMMAND_COUNT = Pattern.compile("total_commands_processed:(\\d+)");
+
+	private RedisServer replica;
+
+	private RedisServer sentinel;
+
+	private List<TcpProxy> sentinels = List.of();
+
+	private boolean documentedUser;
+
+	@AfterEach
+	void stopReplicaAndSentinels() {
+		this.sentinels.forEach(TcpProxy::close);
+		Stream.of(this.sentinel, this.replica).filter(Objects::nonNull).forEach(RedisServer::close);
+	}
+
+	// What confirms
+
+	@Test
+	void halfOfTheSentinelsSufficeWithoutReplica(CapturedOutput output) {
+		StoreClient client = startWithReplica();
+		this.replica.pause();
+		silenceSentinels(1);
+		assertWorks(client);
+		await().until(() -> output.getOut().contains("No replica of the master"));
+		this.replica.resume();
+		await().until(() -> client.tryAcquire("again", 3, LONG_TTL) instanceof AcquireResult.Granted
+				&& output.getOut().contains("is confirming locks again"));
+		assertThat(output).containsOnlyOnce("No replica of the master");
+	}
+
+	@Test
+	void replicaSufficesWithoutSentinels() {
+		StoreClient client = startWithReplica();
+		silenceSentinels(3);
+		assertWorks(client);
+		assertThat(this.replica.hasLock(KEY)).isTrue();
+	}
+
+	/** The paused replica stays connected, and has acknowledged the earlier writes. */
+	@Test
+	void isolatedMasterGrantsAndRenewsNothingUntilSentinelsReturn() {
+		StoreClient client = startWithReplica();
+		silenceSentinels(2);
+		RenewRequest renewal = client.renewal(KEY, 1, client.acquire(KEY, 1, LONG_TTL), LONG_TTL);
+		this.replica.pause();
+		assertThatThrownBy(() -> client.acquire("other", 2, LONG_TTL)).rootCause().hasMessageContaining("cut off");
+		assertThatThrownBy(() -> client.renew(renewal)).rootCause().hasMessageContaining("cut off");
+		this.sentinels.get(0).resume();
+		await().ignoreExceptions().until(() -> client.renew(renewal) instanceof RenewResult.Renewed);
+		assertThat(client.listener().connections()).containsExactly("connected");
+	}
+
+	@Test
+	void pollThatPrecedesWriteDoesNotConfirmIt() {
+		StoreClient client = startWithReplica();
+		RenewRequest renewal = client.renewal(KEY, 1, client.acquire(KEY, 1, LONG_TTL), LONG_TTL);
+		this.replica.pause();
+		this.sentinels.forEach((proxy) -> proxy.replies().hold());
+		// Long enough for each poller to have a request outstanding.
+		await().pollDelay(Duration.ofMillis(300)).until(() -> true);
+		this.server.cli("PEXPIRE", LOCK, "5000");
+		CompletableFuture<RenewResult> renewed = client.store().renew(renewal).toCompletableFuture();
+		await().pollInterval(Duration.ofMillis(5)).until(() -> this.server.lockTtl(KEY) > 5000);
+		this.sentinel.pause();
+		this.sentinels.forEach(TcpProxy::resume);
+		assertThatThrownBy(renewed::join).rootCause().hasMessageContaining("cut off");
+	}
+
+	@Test
+	void instanceThatCannotConfirmNeitherAcquiresNorQueuesNorClaims() {
+		StoreClient client = startWithReplica();
+		RenewRequest renewal = client.renewal(KEY, 1, client.acquire(KEY, 1, LONG_TTL), LONG_TTL);
+		isolateMaster();
+		assertThatThrownBy(() -> client.renew(renewal)).rootCause().hasMessageContaining("cut off");
+		assertThatThrownBy(() -> client.acquire("other", 2, LONG_TTL)).rootCause().hasMessageContaining("cut off");
+		assertThatThrownBy(() -> client.queue(KEY, 3, LONG_TTL)).rootCause().hasMessageContaining("cut off");
+		assertThatThrownBy(() -> client.tryAcquireWithMetadata("job", 4, 0, "running")).rootCause()
+			.hasMessageContaining("cut off");
+		assertThat(this.server.cli("KEYS", "dlock:*").lines()).containsExactlyInAnyOrder(LOCK, FENCE);
+	}
+
+	@Test
+	void releaseCancelsAcquisitionThatAwaitsConfirmation() {
+		StoreClient client = startWithReplica();
+		RenewRequest renewal = client.renewal(KEY, 1, client.acquire(KEY, 1, LONG_TTL), LONG_TTL);
+		isolateMaster();
+		assertThatThrownBy(() -> client.renew(renewal)).rootCause().hasMessageContaining("cut off");
+		CompletableFuture<AcquireResult> delayed = client.store()
+			.acquire(client.request("other", 2, LONG_TTL, null))
+			.toCompletableFuture();
+		client.release("other", 2);
+		this.replica.resume();
+		assertThatThrownBy(delayed::join).rootCause().hasMessageContaining("cancelled");
+		await().ignoreExceptions().until(() -> client.renew(renewal) instanceof RenewResult.Renewed);
+		assertThat(this.server.hasLock("other")).isFalse();
+	}
+
+	// Handovers
+
+	@Test
+	void handoverNeedsNoFurtherScript() {
+		StoreClient client = startWithReplica();
+		CompletableFuture<Handover> handover = queueBehindOwnGrant(client);
+		silenceSentinels(3);
+		try (CommandRecorder recorder = this.server.record()) {
+			client.release(KEY, 1);
+			await().until(handover::isDone);
+			assertThat(this.replica.cli("GET", LOCK)).isEqualTo("a:2 " + handover.join().token());
+			assertThat(recorder.commands(this.server)).noneMatch((command) -> command.contains("\"a:2\""));
+		}
+	}
+
+	@Test
+	void unconfirmedHandoverIsOnlyHint() {
+		StoreClient client = startWithReplica();
+		CompletableFuture<Handover> handover = queueBehindOwnGrant(client);
+		isolateMaster();
+		client.release(KEY, 1);
+		client.awaitNotification(KEY, 2);
+		assertThatThrownBy(handover::join).rootCause().hasMessageContaining("cut off");
+	}
+
+	private CompletableFuture<Handover> queueBehindOwnGrant(StoreClient client) {
+		client.acquire(KEY, 1, LONG_TTL);
+		AcquireResult queued = client.store()
+			.acquire(client.request(KEY, 2, LONG_TTL, Duration.ZERO))
+			.toCompletableFuture()
+			.join();
+		return Objects.requireNonNull(((AcquireResult.Queued) queued).handover()).toCompletableFuture();
+	}
+
+	// The load on the sentinels
+
+	@Test
+	void onlyAcquisitionsWithoutReplicaCauseAdditionalPolls() {
+		StoreClient client = startWithReplica();
+		RenewRequest renewal = client.renewal(KEY, 1, client.acquire(KEY, 1, LONG_TTL), LONG_TTL);
+		this.replica.kill();
+		await().until(() -> !this.server.cli("INFO", "replication").contains("state=online"));
+		double renewing = commandsPerSentinelAndSecond(() -> client.renew(renewal));
+		double acquiring = commandsPerSentinelAndSecond(() -> client.acquire("other", 2, LONG_TTL));
+		assertThat(renewing).as("10 polls, and 4 commands to refresh the epoch").isLessThan(17);
+		assertThat(acquiring).as("100 polls at most").isBetween(17.0, 107.0);
+	}
+
+	private double commandsPerSentinelAndSecond(Runnable operation) {
+		long start = System.nanoTime();
+		long before = sentinelCommands();
+		while (System.nanoTime() - start < Duration.ofSeconds(2).toNanos()) {
+			operation.run();
+		}
+		return (sentinelCommands() - before) * 1e9 / (System.nanoTime() - start) / this.sentinels.size();
+	}
+
+	private long sentinelCommands() {
+		Matcher matcher = COMMAND_COUNT.matcher(this.sentinel.cli("INFO", "stats"));
+		assertThat(matcher.find()).isTrue();
+		return Long.parseLong(matcher.group(1));
+	}
+
+	// Permissions and server settings
+
+	@Test
+	void documentedPermissionsLetReplicaConfirm() throws IOException {
+		List<String> command = new ArrayList<>(List.of("ACL", "SETUSER"));
+		command.addAll(RedisDocumentation.user("<!-- conf: rights -->"));
+		this.server.cli(command.toArray(String[]::new));
+		this.documentedUser = true;
+		StoreClient client = startWithReplica();
+		silenceSentinels(3);
+		assertWorks(client);
+	}
+
+	@Test
+	void deniedWaitIsLoggedOnceAndLeavesConfirmationToSentinels(CapturedOutput output) {
+		this.server.cli("ACL", "SETUSER", "default", "-wait");
+		StoreClient client = startWithReplica();
+		assertWorks(client);
+		this.server.cli("CLIENT", "KILL", "TYPE", "pubsub");
+		await().until(() -> client.listener().connections().lastIndexOf("connected") > 0);
+		client.acquire("again", 3, LONG_TTL);
+		assertThat(output).containsOnlyOnce("cannot confirm locks").contains("+wait").doesNotContain("No replica");
+	}
+
+	/** Without the message, {@code WAIT} may cover an earlier write only. */
+	@Test
+	void waitDoesNotConfirmIfPublishIsDenied() {
+		StoreClient client = startWithReplica();
+		this.server.cli("ACL", "SETUSER", "default", "-publish");
+		silenceSentinels(3);
+		assertThatThrownBy(() -> client.acquire(KEY, 1, LONG_TTL)).rootCause().hasMessageContaining("cut off");
+	}
+
+	@Test
+	void confirmationIsRequiredIfSentinelsDoNotDiscloseReplicas() {
+		startReplica();
+		startSentinels();
+		this.sentinel.cli("ACL", "SETUSER", "default", "-@all", "+sentinel|get-master-addr-by-name");
+		StoreClient client = connect("a", 3, null);
+		isolateMaster();
+		assertThatThrownBy(() -> client.acquire(KEY, 1, LONG_TTL)).rootCause().hasMessageContaining("cut off");
+	}
+
+	@Test
+	void idleTimeoutClosesNoConnection() {
+		StoreClient client = startWithReplica();
+		this.server.cli("CONFIG", "SET", "timeout", "2");
+		await().during(Duration.ofSeconds(4))
+			.atMost(Duration.ofSeconds(20))
+			.untilAsserted(() -> assertThat(client.listener().connections()).containsExactly("connected"));
+	}
+
+	// When nothing is confirmed
+
+	@Test
+	void singleListedSentinelAndZeroAcksNeedNoConfirmation() {
+		startReplica();
+		startSentinels();
+		StoreClient single = connect("a", 1, null);
+		StoreClient disabled = connect("b", 3, 0);
+		isolateMaster();
+		assertThat(single.tryAcquire("a", 1, LONG_TTL)).isInstanceOf(AcquireResult.Granted.class);
+		assertThat(disabled.tryAcquire("b", 1, LONG_TTL)).isInstanceOf(AcquireResult.Granted.class);
+	}
+
+	@Test
+	void masterThatNeverHadReplicaNeedsNoConfirmation() {
+		startSentinels();
+		StoreClient client = connect("a", 3, null);
+		silenceSentinels(3);
+		assertWorks(client);
+	}
+
+	private static void assertWorks(StoreClient client) {
+		AcquireResult.Granted granted = client.acquire(KEY, 1, LONG_TTL);
+		assertThat(client.renew(client.renewal(KEY, 1, granted, LONG_TTL))).isEqualTo(new RenewResult.Renewed());
+		assertThat(client.tryAcquireWithMetadata("job", 2, 0, "running")).isInstanceOf(AcquireResult.Granted.class);
+	}
+
+	private void isolateMaster() {
+		this.replica.pause();
+		silenceSentinels(2);
+	}
+
+	private void silenceSentinels(int count) {
+		this.sentinels.subList(0, count).forEach(TcpProxy::pause);
+	}
+
+	private StoreClient startWithReplica() {
+		startReplica();
+		startSentinels();
+		return connect("a", 3, null);
+	}
+
+	private void startReplica() {
+		this.server.cli("CONFIG", "SET", "repl-diskless-sync-delay", "0");
+		this.replica = RedisServer.start("--replicaof", this.server.host(), String.valueOf(this.server.port()));
+		await().until(() -> this.server.cli("INFO", "replication").contains("state=online"));
+	}
+
+	private void startSentinels() {
+		this.sentinel = RedisServer.startSentinel("sentinel monitor mymaster 127.0.0.1 " + this.server.port() + " 2");
+		if (this.replica != null) {
+			await().until(() -> this.sentinel.cli("INFO", "sentinel").contains("slaves=1"));
+		}
+		this.sentinels = Stream.generate(() -> TcpProxy.to(this.sentinel)).limit(3).toList();
+	}
+
+	private StoreClient connect(String id, int listedSentinels, @Nullable Integer minAcks) {
+		RedisSentinelConfiguration listed = new RedisSentinelConfiguration().master("mymaster");
+		if (this.documentedUser) {
+			listed.setUsername("dlock");
+			listed.setPassword("secret");
+		}
+		this.sentinels.subList(0, listedSentinels).forEach((proxy) -> listed.sentinel("127.0.0.1", proxy.port()));
+		return StoreClient.start(id,
+				store(closeAfterTest(TestConnectionFactories.to(listed)), new RedisStoreSettings("dlock:", "Redis",
+						() -> "", minAcks, Duration.ofMillis(500), Duration.ofMillis(500))));
+	}
+
+}
