@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -11,7 +12,7 @@ import java.util.stream.Stream;
 import io.dlock.testing.ProjectFiles;
 
 /**
- * Provides access to the READMEs, the contributor guide and the pages in {@code docs}.
+ * Provides access to the top-level pages, the READMEs and the pages in {@code docs}.
  */
 final class Documentation {
 
@@ -38,12 +39,29 @@ final class Documentation {
 	}
 
 	static List<Path> pages() {
-		try (Stream<Path> docs = Files.walk(ROOT.resolve("docs"))) {
-			Stream<Path> others = Stream
-				.of("README.md", "CONTRIBUTING.md", "verification/benchmarks/README.md", "verification/model/README.md",
-						"verification/races/README.md", "sample-app/README.md", "demo/README.md")
-				.map(ROOT::resolve);
-			return Stream.concat(others, docs.sorted()).filter((page) -> page.toString().endsWith(".md")).toList();
+		Stream<Path> others = Stream
+			.of("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "verification/benchmarks/README.md",
+					"verification/model/README.md", "verification/races/README.md", "sample-app/README.md",
+					"demo/README.md")
+			.map(ROOT::resolve);
+		return Stream.concat(others, pagesIn(ROOT.resolve("docs")).stream()).toList();
+	}
+
+	/**
+	 * Skips the dependencies of the site, which come with Markdown files of their own.
+	 */
+	private static List<Path> pagesIn(Path directory) {
+		List<Path> pages = new ArrayList<>();
+		try (Stream<Path> entries = Files.list(directory)) {
+			for (Path entry : entries.sorted().toList()) {
+				if (entry.toString().endsWith(".md")) {
+					pages.add(entry);
+				}
+				else if (Files.isDirectory(entry) && !entry.endsWith("node_modules")) {
+					pages.addAll(pagesIn(entry));
+				}
+			}
+			return pages;
 		}
 		catch (IOException ex) {
 			throw new UncheckedIOException(ex);
