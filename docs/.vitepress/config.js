@@ -1,0 +1,46 @@
+// Builds the site from the Markdown files in docs. See "Documentation" in CONTRIBUTING.md.
+import { slug } from 'github-slugger'
+import { defineConfig } from 'vitepress'
+import { checkLinks, linkToRepository } from './links.js'
+import { checkSidebar, nav, sidebar } from './navigation.js'
+import { REPOSITORY } from './project.js'
+import { search } from './search.js'
+
+export default defineConfig({
+  title: 'dlock',
+  description: 'Distributed locks, semaphores, leader election and run-once scheduled jobs for Spring Boot',
+  outDir: 'target/site',
+  cacheDir: 'target/cache',
+  markdown: {
+    // A link to a heading must work on GitHub and on the site.
+    anchor: { slugify: (heading) => slug(heading) },
+    // This extension, which GitHub does not have, would remove text in braces.
+    attrs: { disable: true },
+    languageAlias: { conf: 'ini' },
+    config: (markdown) => markdown.use(linkToRepository).use(renderDiagrams)
+  },
+  themeConfig: {
+    nav,
+    sidebar,
+    search,
+    outline: [2, 3],
+    socialLinks: [{ icon: 'github', link: REPOSITORY }],
+    editLink: { pattern: `${REPOSITORY}/edit/main/docs/:path` },
+    footer: { message: 'Licensed under the Apache License 2.0' }
+  },
+  buildEnd(config) {
+    const problems = [...checkSidebar(config), ...checkLinks(config)]
+    if (problems.length > 0) {
+      throw new Error(problems.join('\n'))
+    }
+  }
+})
+
+/** Replaces Mermaid code blocks with the theme's MermaidDiagram component. */
+function renderDiagrams(markdown) {
+  const renderCode = markdown.renderer.rules.fence
+  markdown.renderer.rules.fence = (tokens, index, ...rest) => {
+    const { info, content } = tokens[index]
+    return info === 'mermaid' ? `<MermaidDiagram source="${markdown.utils.escapeHtml(content)}" />` : renderCode(tokens, index, ...rest)
+  }
+}
