@@ -13,6 +13,13 @@ updates:
       - dependency-name: "org.springframework.boot:*"
       # Later versions no longer publish the test suite that dlock's lock provider is tested with.
       - dependency-name: "net.javacrumbs.shedlock:*"
+  - package-ecosystem: npm
+    directory: /docs
+    schedule:
+      interval: monthly
+    groups:
+      site:
+        patterns: ["*"]
   - package-ecosystem: github-actions
     directory: /
     schedule:
