@@ -1,14 +1,19 @@
 // Builds the site from the Markdown files in docs. See "Documentation" in CONTRIBUTING.md.
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { slug } from 'github-slugger'
 import { defineConfig } from 'vitepress'
 import { checkLinks, linkToRepository } from './links.js'
 import { checkSidebar, nav, sidebar } from './navigation.js'
-import { REPOSITORY } from './project.js'
+import { REPOSITORY, ROOT } from './project.js'
 import { search } from './search.js'
+
+const icon = readFileSync(join(ROOT, 'modules/actuator/src/main/resources/io/dlock/internal/actuate/dashboard.svg'), 'base64')
 
 export default defineConfig({
   title: 'dlock',
   description: 'Distributed locks, semaphores, leader election and run-once scheduled jobs for Spring Boot',
+  head: [['link', { rel: 'icon', href: `data:image/svg+xml;base64,${icon}` }]],
   outDir: 'target/site',
   cacheDir: 'target/cache',
   markdown: {

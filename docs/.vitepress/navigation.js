@@ -4,7 +4,7 @@ import { FILES, GROUP_ID, ROOT } from './project.js'
 
 const SECTIONS = {
   Learn: ['getting-started', 'concepts', 'guarantees', 'limitations'],
-  Use: ['jobs', 'locks', 'semaphores', 'listeners', 'leader-election', 'reactive', 'events', 'testing'],
+  Use: ['jobs', 'recipes', 'locks', 'semaphores', 'listeners', 'leader-election', 'reactive', 'events', 'testing'],
   Operate: [
     'operations/redis',
     'operations/database',
