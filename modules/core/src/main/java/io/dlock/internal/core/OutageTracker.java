@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 
@@ -28,6 +29,10 @@ import org.slf4j.LoggerFactory;
  * probe lock. A dedicated probe is needed because a server may accept connections or
  * reads while it rejects writes, and because the application may have stopped sending
  * commands.
+ * <p>
+ * The probe is derived from the key that failed first, so that it reaches the same shard.
+ * The server may never accept that key, for example because of an ACL. Once no command
+ * has failed for a TTL, the probe therefore switches to a key of this instance.
  */
 final class OutageTracker {
 
@@ -47,6 +52,9 @@ final class OutageTracker {
 	private static final long MAX_INITIAL_CONNECT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
 	private static final int MAX_LOGGED_REASONS = 10;
+
+	/** Enough to find a key on a given master in a cluster of 1,000. */
+	private static final int MAX_KEY_CANDIDATES = 10_000;
 
 	/**
 	 * How many command timeouts an instance may need to reconnect and write, apart from
@@ -145,18 +153,41 @@ final class OutageTracker {
 	private void recordOutage(String key, Throwable cause) {
 		String server = this.store.server(key);
 		long startedAt = this.timer.nanoTime();
-		Outage outage = new Outage(cause);
+		Outage outage = new Outage(key, cause, startedAt);
 		Outage existing = this.outages.putIfAbsent(server, outage);
 		if (existing != null) {
-			existing.onCommandFailed(cause);
+			existing.onCommandFailed(cause, startedAt);
 			return;
 		}
-		// The first closing brace ends the Redis hash tag, so the probe reaches the
-		// server of the key, and the instance ID keeps it uncontended. All attempts
-		// share one grant ID. Otherwise a grant that replicas did not confirm would make
-		// the next attempt respond "held", and end the outage.
-		GrantId probeId = this.store.nextGrantId(key + "}" + this.store.instanceId() + PROBE_SUFFIX);
+		GrantId probeId = createProbeId(key);
 		this.timer.schedule(0, () -> probe(server, outage, probeId, startedAt));
+	}
+
+	/**
+	 * The first closing brace ends the Redis hash tag, so the probe reaches the server of
+	 * the key, and the instance ID keeps it uncontended.
+	 */
+	private GrantId createProbeId(String key) {
+		return this.store.nextGrantId(key + "}" + this.store.instanceId() + PROBE_SUFFIX);
+	}
+
+	/**
+	 * Returns the ID for the next attempt. All attempts for one key share an ID.
+	 * Otherwise a grant that replicas did not confirm would make the next attempt respond
+	 * "held", and end the outage.
+	 */
+	private GrantId nextProbeId(Outage outage, GrantId current, long now) {
+		boolean quiet = now - outage.lastFailureAt >= this.settings.ttl().toNanos();
+		if (quiet && outage.trySwitchKey()) {
+			String server = this.store.server(outage.key);
+			for (int i = 0; i < MAX_KEY_CANDIDATES; i++) {
+				String candidate = this.store.instanceId() + ":" + i;
+				if (this.store.server(candidate).equals(server)) {
+					return createProbeId(candidate);
+				}
+			}
+		}
+		return current;
 	}
 
 	/**
@@ -173,14 +204,21 @@ final class OutageTracker {
 			long maxAttemptNanos = 3 * this.settings.commandTimeout().toNanos();
 			outage.extend(Math.min(now - measuredUntil, maxAttemptNanos));
 			if (failure == null) {
-				endOutage(server, outage, probeId);
+				endOutage(server, outage);
+				this.probeReleaser.accept(probeId);
+				return;
+			}
+			if (unwrap(failure) instanceof CorruptLockDataException) {
+				// The server works, but cannot store this key, for example in LATIN1.
+				endOutage(server, outage);
 				return;
 			}
 			if (unwrap(failure) instanceof CommandNotSentException notSent && notSent.isDenied()) {
 				outage.onCredentialsDenied();
 			}
 			warnIfDue(server, outage);
-			this.timer.schedule(RegistrySettings.RETRY_DELAY_NANOS, () -> probe(server, outage, probeId, now));
+			GrantId nextId = nextProbeId(outage, probeId, now);
+			this.timer.schedule(RegistrySettings.RETRY_DELAY_NANOS, () -> probe(server, outage, nextId, now));
 		});
 	}
 
@@ -201,10 +239,9 @@ final class OutageTracker {
 		}
 	}
 
-	private void endOutage(String server, Outage outage, GrantId probeId) {
+	private void endOutage(String server, Outage outage) {
 		recordRecovery(backoffAfter(outage));
 		this.outages.remove(server);
-		this.probeReleaser.accept(probeId);
 		if (!outage.loggedReasons.isEmpty()) {
 			this.events.log(() -> logger.info("{} is available again after {} ms", server,
 					TimeUnit.NANOSECONDS.toMillis(outage.durationNanos)));
@@ -321,6 +358,15 @@ final class OutageTracker {
 
 		private final Instant since = Instant.now();
 
+		/** The key that failed first. */
+		private final String key;
+
+		/** Whether the probe has stopped using that key. */
+		private final AtomicBoolean keySwitched = new AtomicBoolean();
+
+		/** When a command other than the probe last failed. */
+		private volatile long lastFailureAt;
+
 		/** The duration up to the last probe, excluding process pauses. */
 		private volatile long durationNanos;
 
@@ -335,12 +381,19 @@ final class OutageTracker {
 		/** The reasons logged so far, without digits, which vary between attempts. */
 		private final Set<String> loggedReasons = ConcurrentHashMap.newKeySet();
 
-		private Outage(Throwable cause) {
+		private Outage(String key, Throwable cause, long now) {
+			this.key = key;
 			this.cause = cause;
+			this.lastFailureAt = now;
 		}
 
-		private void onCommandFailed(Throwable cause) {
+		private void onCommandFailed(Throwable cause, long now) {
 			this.cause = cause;
+			this.lastFailureAt = now;
+		}
+
+		private boolean trySwitchKey() {
+			return this.keySwitched.compareAndSet(false, true);
 		}
 
 		private void onCredentialsDenied() {

@@ -4,11 +4,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 
 import io.dlock.Lease;
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.CommandRejectedException;
+import io.dlock.internal.store.CorruptLockDataException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -68,6 +70,43 @@ class OutageTests {
 		assertThat(waiter).as("the client may take seconds to initialize").isNotDone();
 		time.advance(Duration.ofSeconds(2));
 		assertThat(waiter).isCompletedExceptionally();
+	}
+
+	@Test
+	void outageEndsWhenStoreRejectsKeyOfProbe() {
+		disconnect();
+		this.fixture.time.advance(Duration.ofSeconds(1));
+		assertThat(this.outageTracker.longestOutage()).isNotNull();
+		this.fixture.store.probeFailure = new CorruptLockDataException("not representable in LATIN1");
+		this.fixture.time.advance(Duration.ofSeconds(1));
+		assertThat(this.outageTracker.longestOutage()).isNull();
+	}
+
+	@Test
+	void outageOfDeniedKeyEndsOneTtlAfterItsLastFailure() {
+		RuntimeException denial = new CommandRejectedException("NOPERM");
+		this.fixture.store.rejectedKeys = (key) -> key.startsWith("denied");
+		this.fixture.store.probeFailure = denial;
+		for (int i = 0; i < 4; i++) {
+			this.outageTracker.recordFailure("denied", denial);
+			this.fixture.time.advance(RegistryFixture.TTL.minusSeconds(1));
+			assertThat(this.outageTracker.longestOutage()).isNotNull();
+		}
+		this.fixture.time.advance(Duration.ofSeconds(2));
+		assertThat(this.outageTracker.longestOutage()).isNull();
+	}
+
+	@Test
+	void outageOfOneServerIsNotEndedByAnother() {
+		Predicate<String> onFailedServer = (key) -> key.matches("[^}]*:7(}.*)?");
+		this.fixture.store.servers = (key) -> onFailedServer.test(key) ? "failed" : "healthy";
+		this.fixture.store.rejectedKeys = onFailedServer;
+		this.outageTracker.recordFailure("order:7", new IllegalStateException("timed out"));
+		this.fixture.time.advance(RegistryFixture.TTL.multipliedBy(3));
+		assertThat(this.outageTracker.longestOutage()).isNotNull();
+		this.fixture.store.rejectedKeys = (key) -> key.startsWith("order");
+		this.fixture.time.advance(Duration.ofSeconds(1));
+		assertThat(this.outageTracker.longestOutage()).isNull();
 	}
 
 	@Test

@@ -8,6 +8,8 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 
 import io.dlock.LossReason;
 import io.dlock.internal.store.AcquireResult;
@@ -36,6 +38,15 @@ final class StubLockStore implements LockStore {
 	/** Whether outage probes succeed. */
 	boolean available = true;
 
+	/** The failure of the outage probes that do not succeed. */
+	RuntimeException probeFailure = new CommandNotSentException("no connection", null, false);
+
+	/** Selects the keys whose probes fail even while the store is available. */
+	Predicate<String> rejectedKeys = (key) -> false;
+
+	/** Maps each key to its server. */
+	UnaryOperator<String> servers = (key) -> description();
+
 	private final CompletableFuture<LockStatus> status = CompletableFuture
 		.completedFuture(new LockStatus(null, List.of(), Map.of(), Instant.EPOCH));
 
@@ -56,8 +67,9 @@ final class StubLockStore implements LockStore {
 	@Override
 	public CompletionStage<AcquireResult> acquire(AcquireRequest request) {
 		if (request.id().key().endsWith(OutageTracker.PROBE_SUFFIX)) {
-			return this.available ? CompletableFuture.completedFuture(new AcquireResult.Held("other"))
-					: CompletableFuture.failedFuture(new CommandNotSentException("no connection", null, false));
+			boolean accepted = this.available && !this.rejectedKeys.test(request.id().key());
+			return accepted ? CompletableFuture.completedFuture(new AcquireResult.Held("other"))
+					: CompletableFuture.failedFuture(this.probeFailure);
 		}
 		return send(new Acquire(request, new CompletableFuture<>())).result();
 	}
@@ -94,6 +106,11 @@ final class StubLockStore implements LockStore {
 	@Override
 	public String description() {
 		return "the stub store";
+	}
+
+	@Override
+	public String server(String key) {
+		return this.servers.apply(key);
 	}
 
 	StoreListener listener() {
