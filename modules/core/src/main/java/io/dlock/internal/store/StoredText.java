@@ -13,6 +13,14 @@ public final class StoredText {
 	private StoredText() {
 	}
 
+	/**
+	 * Returns whether text is usable as the key of a lock. In Redis, the key is the hash
+	 * tag of the lock's data, which a leading closing brace would leave empty.
+	 */
+	public static boolean isValidKey(String key) {
+		return !key.isEmpty() && key.charAt(0) != '}' && isValid(key);
+	}
+
 	/** A loop, because a regular expression costs 0.4 microseconds for a short key. */
 	public static boolean isValid(String text) {
 		int length = 0;

@@ -1,5 +1,6 @@
 package io.dlock.internal.store.redis;
 
+import io.dlock.internal.store.StoredText;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,11 +31,15 @@ record RedisKeys(String prefix) {
 		return new String[] { lock, lock + ":queue", lock + ":waiting", lock + FENCE, lock + ":job", lock + MEMBERS };
 	}
 
-	/** Returns the lock name in a {@link #lock} key, or null for any other key. */
+	/**
+	 * Returns the lock name in a {@link #lock} key, or null for any other key. Another
+	 * client can supply an invalid name, for which a cluster would reject every script.
+	 */
 	@Nullable String nameOf(String redisKey) {
 		String start = this.prefix + "{";
 		if (redisKey.startsWith(start) && redisKey.endsWith("}")) {
-			return redisKey.substring(start.length(), redisKey.length() - 1);
+			String name = redisKey.substring(start.length(), redisKey.length() - 1);
+			return StoredText.isValidKey(name) ? name : null;
 		}
 		return null;
 	}

@@ -39,6 +39,14 @@ class NotificationDispatcherTests {
 		assertThat(handover).isNotDone();
 	}
 
+	/** In a cluster, a command for a key without a hash tag would start an outage. */
+	@Test
+	void notificationWithInvalidKeyIsIgnored() {
+		this.dispatcher.dispatch("7 dlock:{}", true);
+		this.dispatcher.dispatch("7 dlock:{}a}", true);
+		assertThat(this.listener.notifications()).isEmpty();
+	}
+
 	@Test
 	void secretsDifferBetweenRequestsAndConnections() {
 		assertThat(this.dispatcher.nextSecret()).matches("\\p{XDigit}{32}")
