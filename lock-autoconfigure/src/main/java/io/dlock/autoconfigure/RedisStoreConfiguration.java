@@ -7,6 +7,7 @@ import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.redis.RedisLockStore;
 import io.dlock.internal.store.redis.RedisStoreSettings;
 import io.dlock.internal.store.redis.client.ConnectionFactories;
+import io.dlock.internal.store.redis.client.DedicatedConnectionFactory;
 import io.lettuce.core.RedisClient;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,6 +35,9 @@ class RedisStoreConfiguration {
 
 	static final String STORE_CLASS = "io.dlock.internal.store.redis.RedisLockStore";
 
+	/** Redis checks for expired {@code WAIT} commands ten times per second by default. */
+	private static final Duration MAX_WAIT_OVERRUN = Duration.ofMillis(100);
+
 	private static final Logger logger = LoggerFactory.getLogger(RedisStoreConfiguration.class);
 
 	@Bean
@@ -47,6 +51,7 @@ class RedisStoreConfiguration {
 			ObjectProvider<RedisConnectionFactory> applications) {
 		properties.checkStore(DlockProperties.Store.REDIS);
 		LettuceConnectionFactory factory = connectionFactory(beans);
+		checkAckTimeout(properties.replicas(), factory);
 		String description = ConnectionFactories.description(factory);
 		logger.info("Storing locks in {}, database {}, with key prefix '{}'", description, factory.getDatabase(),
 				properties.keyPrefix());
@@ -55,6 +60,26 @@ class RedisStoreConfiguration {
 						() -> ConnectionFactories.addressHint(factory, applications.getIfUnique()),
 						properties.replicas().minAcks(), properties.replicas().ackTimeout(),
 						subscriptionTestInterval(properties.ttl())));
+	}
+
+	/**
+	 * Rejects a {@code WAIT} that can outlast its command. While a replica is missing,
+	 * the master would appear unresponsive, and every acquisition would cause a
+	 * reconnect.
+	 */
+	private static void checkAckTimeout(DlockProperties.Replicas replicas, LettuceConnectionFactory factory) {
+		Integer minAcks = replicas.minAcks();
+		Duration limit = ConnectionFactories.replicationTimeout(factory);
+		if (minAcks == null || minAcks <= 0 || replicas.ackTimeout().plus(MAX_WAIT_OVERRUN).compareTo(limit) < 0) {
+			return;
+		}
+		String source = "the command timeout of the bean '" + RedisConnectionConfiguration.CONNECTION_FACTORY + "'";
+		if (factory instanceof DedicatedConnectionFactory) {
+			source = factory.isClusterAware() ? "a third of dlock.command-timeout" : "dlock.command-timeout";
+		}
+		throw DlockProperties.invalid("replicas.ack-timeout", replicas.ackTimeout(),
+				"The timeout must be more than %sms below %s (%sms). Lower this timeout, or raise the command timeout."
+					.formatted(MAX_WAIT_OVERRUN.toMillis(), source, limit.toMillis()));
 	}
 
 	/** The application may have replaced the bean, and its aspects may proxy it. */

@@ -18,6 +18,7 @@ import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisCredentialsProvider;
 import io.lettuce.core.SslOptions;
 import io.lettuce.core.SslVerifyMode;
+import io.lettuce.core.TimeoutOptions;
 import io.lettuce.core.protocol.ProtocolVersion;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.NettyCustomizer;
@@ -169,6 +170,37 @@ class RedisConnectionConfigurationTests {
 		assertRedis(this.contexts, cluster, "dlock.cluster.nodes=a:1,b", "dlock.username=locks",
 				"dlock.password=secret");
 		assertThat(output).contains("Redis Cluster at [a:1, b:6379]");
+	}
+
+	/** A command gets 667 ms, and Redis can end a {@code WAIT} 100 ms late. */
+	@ParameterizedTest
+	@ValueSource(strings = { "replicas.ack-timeout=1s", "replicas.ack-timeout=600ms", "command-timeout=1s" })
+	void ackTimeoutThatOutlastsClusterCommandFailsStartup(String property) {
+		this.contexts.withPropertyValues("dlock.cluster.nodes=a:1", "dlock.replicas.min-acks=1", "dlock." + property)
+			.run((context) -> DlockPropertiesTests.assertFailure(context, "dlock.replicas.ack-timeout",
+					"a third of dlock.command-timeout"));
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "replicas.min-acks=1", "command-timeout=1s" })
+	void ackTimeoutThatFitsClusterCommandOrIsUnusedIsAccepted(String property) {
+		this.contexts.withPropertyValues("dlock.cluster.nodes=127.0.0.1:1", "dlock." + property)
+			.run((context) -> assertThat(context).hasNotFailed());
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { true, false })
+	void ackTimeoutThatOutlastsCommandOfCustomFactoryFailsStartup(boolean inClientOptions) {
+		Duration timeout = Duration.ofMillis(400);
+		ClientOptions options = ClientOptions.builder().timeoutOptions(TimeoutOptions.enabled(timeout)).build();
+		LettuceClientConfiguration client = inClientOptions
+				? LettuceClientConfiguration.builder().clientOptions(options).build()
+				: LettuceClientConfiguration.builder().commandTimeout(timeout).build();
+		this.contexts.withPropertyValues("dlock.replicas.min-acks=1")
+			.withBean("dlockRedisConnectionFactory", LettuceConnectionFactory.class,
+					() -> new LettuceConnectionFactory(new RedisClusterConfiguration(List.of("127.0.0.1:1")), client))
+			.run((context) -> DlockPropertiesTests.assertFailure(context, "dlock.replicas.ack-timeout",
+					"'dlockRedisConnectionFactory' (400ms)"));
 	}
 
 	@ParameterizedTest

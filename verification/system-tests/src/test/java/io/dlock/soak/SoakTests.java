@@ -123,8 +123,8 @@ class SoakTests {
 		this.applications.setLimits(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
 		RedisCluster redis = this.applications.use(RedisCluster.start(Duration.ofSeconds(1)));
 		ClusterFaults faults = new ClusterFaults(redis, SEED);
-		RandomFaults soak = new RandomFaults(this.applications, faults::randomMaster, faults::inject, TestApplications
-			.storeProperties(redis, "dlock.replicas.min-acks=1", "dlock.replicas.ack-timeout=600ms"), SEED);
+		RandomFaults soak = new RandomFaults(this.applications, faults::randomMaster, faults::inject,
+				TestApplications.storeProperties(redis, "dlock.replicas.min-acks=1"), SEED);
 		assertThat(soak.run(DURATION,
 				Stream.concat(Stream.of(Fault.values()).filter((fault) -> fault.name().startsWith("CLUSTER_")),
 						Stream.of(Fault.SHORT_NODE_PAUSE, Fault.NODE_KILLED, Fault.CONNECTIONS_CUT,

@@ -6,6 +6,13 @@ import java.util.Objects;
 import io.dlock.internal.store.redis.client.RotatingCredentials.Settings;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.SslOptions;
+import io.lettuce.core.TimeoutOptions;
+import io.lettuce.core.TimeoutOptions.TimeoutSource;
+import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.output.IntegerOutput;
+import io.lettuce.core.protocol.Command;
+import io.lettuce.core.protocol.CommandArgs;
+import io.lettuce.core.protocol.CommandType;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopProxyUtils;
@@ -48,6 +55,25 @@ public final class ConnectionFactories {
 			.orElseGet(ClientOptions::create)
 			.getSocketOptions()
 			.getConnectTimeout();
+	}
+
+	/**
+	 * Returns how long a {@code WAIT} may take: the command timeout, unless the client
+	 * options set a shorter one.
+	 */
+	public static Duration replicationTimeout(LettuceConnectionFactory factory) {
+		LettuceClientConfiguration client = factory.getClientConfiguration();
+		TimeoutOptions options = client.getClientOptions().orElseGet(ClientOptions::create).getTimeoutOptions();
+		if (options.isTimeoutCommands() && !options.isApplyConnectionTimeout()) {
+			TimeoutSource source = options.getSource();
+			long timeout = source.getTimeout(new Command<>(CommandType.WAIT, new IntegerOutput<>(StringCodec.UTF8),
+					new CommandArgs<>(StringCodec.UTF8)));
+			long nanos = source.getTimeUnit().toNanos(timeout);
+			if (nanos > 0 && nanos < client.getCommandTimeout().toNanos()) {
+				return Duration.ofNanos(nanos);
+			}
+		}
+		return client.getCommandTimeout();
 	}
 
 	/**
