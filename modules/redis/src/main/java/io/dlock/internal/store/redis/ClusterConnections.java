@@ -1,5 +1,6 @@
 package io.dlock.internal.store.redis;
 
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -156,10 +157,15 @@ final class ClusterConnections extends ConnectionSet {
 		if (master == null) {
 			refreshTopology();
 			return CompletableFuture
-				.failedFuture(new RedisConnectionException("no node serves slot " + SlotHash.getSlot(redisKey)));
+				.failedFuture(new RedisConnectionException("no node serves slot " + slot(redisKey)));
 		}
 		return connectTo(master, cluster)
-			.thenCompose((node) -> sendMonitored(node, () -> command.apply(node), () -> abandonIfHalfOpen(master)))
+			.thenCompose((node) -> sendMonitored(node, () -> command.apply(node), () -> onUnresponsive(master)))
+			.whenComplete((reply, failure) -> {
+				if (!RedisErrors.isTimeout(failure)) {
+					this.retryTimes.remove(master.getNodeId());
+				}
+			})
 			.exceptionallyCompose((failure) -> {
 				// Even a master that responds with an error may have been replaced.
 				refreshTopology();
@@ -209,7 +215,12 @@ final class ClusterConnections extends ConnectionSet {
 	}
 
 	private @Nullable RedisClusterNode masterOf(String redisKey) {
-		return this.client.getPartitions().getMasterBySlot(SlotHash.getSlot(redisKey));
+		return this.client.getPartitions().getMasterBySlot(slot(redisKey));
+	}
+
+	/** Lettuce would encode a string with the default charset. */
+	private static int slot(String redisKey) {
+		return SlotHash.getSlot(redisKey.getBytes(StandardCharsets.UTF_8));
 	}
 
 	private static String address(RedisClusterNode node) {

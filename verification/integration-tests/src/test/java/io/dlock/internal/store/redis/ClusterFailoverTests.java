@@ -13,6 +13,7 @@ import io.dlock.testing.RedisCluster;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
 import io.dlock.testing.application.TestApplication;
+import io.dlock.testing.application.TestApplicationProcess;
 import io.dlock.testing.application.TestApplications;
 import io.lettuce.core.cluster.SlotHash;
 import org.junit.jupiter.api.Tag;
@@ -156,6 +157,20 @@ class ClusterFailoverTests {
 			this.here.locks().holder(key);
 			return store.server(key).equals(this.cluster.masterOf("dlock:{" + key + "}").address());
 		});
+	}
+
+	/** JDK 17 uses this charset if no locale is set, as in many containers. */
+	@Test
+	void serverDoesNotDependOnDefaultCharset() {
+		TestApplicationProcess ascii = this.applications.process("ascii", List.of("-Dfile.encoding=US-ASCII"),
+				TestApplications.storeProperties(this.cluster));
+		for (RedisServer server : this.cluster.masters()) {
+			for (String prefix : List.of("Müller-", "Zürich-", "鍵-")) {
+				String key = keyOn(server, prefix);
+				String address = ascii.call((node) -> node.awaitConnected().bean(LockStore.class).server(key));
+				assertThat(address).as(key).isEqualTo(server.address());
+			}
+		}
 	}
 
 	@Test
