@@ -14,6 +14,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
+import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.StoreTimer;
 import io.dlock.internal.store.redis.client.RedisErrors;
@@ -53,6 +54,9 @@ final class ClusterConnections extends ConnectionSet {
 
 	/** The end of the renewal head start on each master, by its {@link #termId}. */
 	private final Map<String, Long> headStartEnds = new ConcurrentHashMap<>();
+
+	/** When the next command may be sent to each unresponsive master, by its node ID. */
+	private final Map<String, Long> retryTimes = new ConcurrentHashMap<>();
 
 	private final AtomicBoolean refreshing = new AtomicBoolean();
 
@@ -116,8 +120,14 @@ final class ClusterConnections extends ConnectionSet {
 
 	@Override
 	List<CompletableFuture<RedisAsyncCommands<String, String>>> masterCommands() {
-		return masters().map((master) -> connectTo(master, this.connection).thenApply(StatefulRedisConnection::async))
-			.toList();
+		return masters().map(this::commandsOf).toList();
+	}
+
+	private CompletableFuture<RedisAsyncCommands<String, String>> commandsOf(RedisClusterNode master) {
+		if (!tryAdmit(master)) {
+			return notSent(master);
+		}
+		return connectTo(master, this.connection).thenApply(StatefulRedisConnection::async);
 	}
 
 	/** Adds a head start for each newly promoted master, which may lack recent grants. */
@@ -135,8 +145,32 @@ final class ClusterConnections extends ConnectionSet {
 
 	@Override
 	CompletableFuture<List<Object>> send(LockScript script, String[] keys, String... arguments) {
+		RedisClusterNode master = masterOf(keys[0]);
+		if (master != null && !tryAdmit(master)) {
+			return notSent(master);
+		}
 		return sendToMaster(this.connection, keys[0],
 				(node) -> withTimeout(script.run(this.connection.async(), keys, arguments)));
+	}
+
+	/**
+	 * Admits only one command per timeout to an unresponsive master. Lettuce keeps each
+	 * command in memory until its response, even if it has timed out.
+	 */
+	private boolean tryAdmit(RedisClusterNode master) {
+		Long retryAt = this.retryTimes.get(master.getNodeId());
+		if (retryAt == null) {
+			return true;
+		}
+		long now = System.nanoTime();
+		return now - retryAt >= 0 && this.retryTimes.replace(master.getNodeId(), retryAt, now + timeout().toNanos());
+	}
+
+	/** Fails a command that was not admitted. Its master may have been replaced. */
+	private <T> CompletableFuture<T> notSent(RedisClusterNode master) {
+		refreshTopology();
+		return CompletableFuture
+			.failedFuture(new CommandNotSentException(address(master) + " is unresponsive", null, false));
 	}
 
 	@Override
@@ -179,12 +213,14 @@ final class ClusterConnections extends ConnectionSet {
 	}
 
 	/**
-	 * Abandons the connections if an unresponsive master accepts a new connection. The
-	 * existing one is then half-open, and Lettuce would never replace it.
+	 * Throttles an unresponsive master, and abandons the connections if it accepts a new
+	 * one. The existing one may then be half-open, and Lettuce would never replace it.
 	 */
-	private void abandonIfHalfOpen(RedisClusterNode master) {
-		// Lettuce keeps separate connections for lookups by node id and by address.
-		CompletableFuture<Void> unused = withTimeout(this.connection.getConnectionAsync(master.getNodeId()))
+	private void onUnresponsive(RedisClusterNode master) {
+		this.retryTimes.putIfAbsent(master.getNodeId(), System.nanoTime());
+		// Lettuce keeps separate connections for lookups by node id and by address. Even
+		// a late one counts, because the next lookup would mistake it for a new one.
+		CompletableFuture<Void> unused = this.connection.getConnectionAsync(master.getNodeId())
 			.thenAccept((probe) -> abandon("a connection to " + address(master) + " was unresponsive"));
 	}
 

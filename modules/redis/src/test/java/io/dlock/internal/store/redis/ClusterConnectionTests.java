@@ -4,8 +4,11 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 
 import io.dlock.internal.store.AcquireResult;
+import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.RecordingListener;
 import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreClient;
@@ -27,7 +30,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 /**
- * Tests for the connections to a Redis Cluster: addresses and permissions.
+ * Tests for the connections to a Redis Cluster: addresses, permissions and failures.
  */
 @EnabledIf(value = "io.dlock.testing.RedisServer#isInstalled", disabledReason = RedisServer.NOT_INSTALLED)
 class ClusterConnectionTests {
@@ -67,6 +70,62 @@ class ClusterConnectionTests {
 		}
 		finally {
 			RedisCluster.closeSlot(slot, master, next);
+			factory.destroy();
+		}
+	}
+
+	/** Lettuce would keep every command in memory until the master responds. */
+	@Test
+	@Tag("slow")
+	void commandsAreNotSentWhileMasterHangs() {
+		RedisServer master = cluster.masterOf("dlock:{hanging}");
+		String other = IntStream.range(0, 100)
+			.mapToObj((i) -> "other-" + i)
+			.filter((key) -> cluster.masterOf("dlock:{" + key + "}") != master)
+			.findFirst()
+			.orElseThrow();
+		LettuceConnectionFactory factory = TestConnectionFactories.to(cluster);
+		try (StoreClient one = StoreClient.start("one", new RedisLockStore(factory, SETTINGS))) {
+			one.describe("hanging");
+			one.describe(other);
+			master.pause();
+			try {
+				assertThatThrownBy(() -> one.describe("hanging")).hasStackTraceContaining("is unreachable");
+				List<CompletableFuture<?>> commands = new ArrayList<>();
+				for (int i = 0; i < 100; i++) {
+					commands.add(one.store().describe("hanging").toCompletableFuture());
+					commands.add(one.store().listLocks(1).toCompletableFuture());
+				}
+				assertThat(commands).map((command) -> command.handle((result, failure) -> failure).join())
+					.filteredOn((failure) -> !(failure.getCause() instanceof CommandNotSentException))
+					.hasSizeBetween(1, 10);
+				assertThat(one.holder(other)).isEmpty();
+			}
+			finally {
+				master.resume();
+			}
+			Awaitility.await().ignoreExceptions().untilAsserted(() -> {
+				for (int i = 0; i < 10; i++) {
+					one.describe("hanging");
+				}
+			});
+		}
+		finally {
+			factory.destroy();
+		}
+	}
+
+	/** The keys of such a lock would be in different slots. */
+	@Test
+	void listingIgnoresKeyWithoutHashTag() {
+		RedisServer master = cluster.masterOf("dlock:{}");
+		master.cli("SET", "dlock:{}", "foreign");
+		LettuceConnectionFactory factory = TestConnectionFactories.to(cluster);
+		try (StoreClient one = StoreClient.start("one", new RedisLockStore(factory, SETTINGS))) {
+			assertThat(one.listLocks(100).complete()).isTrue();
+		}
+		finally {
+			master.cli("DEL", "dlock:{}");
 			factory.destroy();
 		}
 	}
