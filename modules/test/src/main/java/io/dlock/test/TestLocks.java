@@ -24,7 +24,9 @@ import org.springframework.context.ApplicationListener;
  * In a Spring Boot test, set {@code dlock.store=memory} and inject the auto-configured
  * {@code TestLocks} bean instead of creating an instance. The bean controls the
  * application's {@link LockRegistry} and is {@linkplain #reset() reset} after each test
- * method.
+ * method. Tests that run in parallel share the bean, and the reset waits until none of
+ * them is running, so annotate a test class that uses the bean with JUnit's
+ * {@code @Isolated}.
  * <p>
  * The clock of the locks runs in real time and can also be {@linkplain #advance(Duration)
  * advanced}. A wait with a timeout for a lock that the simulated instance holds times out

@@ -7,9 +7,10 @@ import org.springframework.test.context.TestContext;
 import org.springframework.test.context.support.AbstractTestExecutionListener;
 
 /**
- * Resets the {@link TestLocks} bean after each test method. With any store, it also
- * prevents the transaction of a {@code @Transactional} test from keeping locks: that
- * transaction spans the whole test, so other threads could never acquire them.
+ * Resets the {@link TestLocks} bean after each test method, or after the last of several
+ * that overlap. With any store, it also prevents the transaction of a
+ * {@code @Transactional} test from keeping locks: that transaction spans the whole test,
+ * so other threads could never acquire them.
  */
 class TestLocksTestExecutionListener extends AbstractTestExecutionListener {
 
@@ -29,6 +30,9 @@ class TestLocksTestExecutionListener extends AbstractTestExecutionListener {
 			test.getApplicationContext()
 				.getBeanProvider(TransactionBinding.class)
 				.ifAvailable((binding) -> binding.exclude(transactionName));
+			test.getApplicationContext()
+				.getBeanProvider(ContextLocksResetter.class)
+				.ifAvailable(ContextLocksResetter::beforeTest);
 		}
 	}
 
@@ -37,7 +41,7 @@ class TestLocksTestExecutionListener extends AbstractTestExecutionListener {
 		if (test.hasApplicationContext()) {
 			test.getApplicationContext()
 				.getBeanProvider(ContextLocksResetter.class)
-				.ifAvailable(ContextLocksResetter::reset);
+				.ifAvailable(ContextLocksResetter::afterTest);
 		}
 	}
 

@@ -1,9 +1,13 @@
 package io.dlock.internal.testsupport;
 
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.context.Lifecycle;
@@ -27,12 +31,43 @@ public final class ContextLocksResetter {
 
 	private final List<String> electionKeys;
 
+	/** Held during the reset after a test, so that no other test starts meanwhile. */
+	private final Lock lock = new ReentrantLock();
+
+	/** The threads that are running a test in this context. Guarded by {@link #lock}. */
+	private final Set<Thread> testThreads = new HashSet<>();
+
 	public ContextLocksResetter(InMemoryLocks locks, ObjectProvider<? extends Lifecycle> lifecycle,
 			SmartLifecycle workers, List<String> electionKeys) {
 		this.locks = locks;
 		this.lifecycle = lifecycle;
 		this.workers = workers;
 		this.electionKeys = electionKeys;
+	}
+
+	/** Postpones resets until the current thread's test has ended. */
+	public void beforeTest() {
+		this.lock.lock();
+		try {
+			this.testThreads.add(Thread.currentThread());
+		}
+		finally {
+			this.lock.unlock();
+		}
+	}
+
+	/** Resets the locks, unless a parallel test is still using them. */
+	public void afterTest() {
+		this.lock.lock();
+		try {
+			this.testThreads.remove(Thread.currentThread());
+			if (this.testThreads.isEmpty()) {
+				reset();
+			}
+		}
+		finally {
+			this.lock.unlock();
+		}
 	}
 
 	public void reset() {
