@@ -1,7 +1,5 @@
 package io.dlock.autoconfigure;
 
-import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.util.List;
 import java.util.Objects;
 
@@ -11,6 +9,7 @@ import io.dlock.autoconfigure.MemoryStoreConfiguration.TestRegistry;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.core.TransactionBinding;
+import io.dlock.internal.diagnostics.HostName;
 import io.dlock.internal.diagnostics.PropertyNameValidator;
 import io.dlock.internal.diagnostics.StartupHints;
 import io.dlock.internal.diagnostics.StartupHints.StoreInUse;
@@ -149,15 +148,8 @@ public final class DlockAutoConfiguration {
 	/** {@code SharedJobNameLogger} reads the application name from this format. */
 	private static String defaultInstanceId(Environment environment) {
 		String application = environment.getProperty("spring.application.name");
-		String host = "localhost";
-		try {
-			host = InetAddress.getLocalHost().getHostName();
-		}
-		catch (UnknownHostException ex) {
-			// The host name does not resolve, so keep the fallback.
-		}
-		return "%s@%s:%s".formatted(StringUtils.hasText(application) ? application.strip() : "application", host,
-				ProcessHandle.current().pid());
+		return "%s@%s:%s".formatted(StringUtils.hasText(application) ? application.strip() : "application",
+				HostName.get(), ProcessHandle.current().pid());
 	}
 
 	@Bean

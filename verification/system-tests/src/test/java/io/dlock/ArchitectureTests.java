@@ -2,6 +2,7 @@ package io.dlock;
 
 import java.io.IOException;
 import java.lang.reflect.Method;
+import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -434,6 +435,17 @@ class ArchitectureTests {
 			.anyMatch(owner::isAssignableTo);
 		return manageable && !owner.getPackageName().startsWith("io.dlock")
 				&& access.getName().matches("start|stop|pause|restart|refresh|close|shutdown|destroy.*");
+	}
+
+	/** The lookup blocks for several seconds if the name server does not respond. */
+	@Test
+	void onlyHostNameLooksUpLocalHost() {
+		ArchRuleDefinition.noClasses()
+			.that()
+			.doNotHaveSimpleName("HostName")
+			.should()
+			.callMethod(InetAddress.class, "getLocalHost")
+			.check(this.classes);
 	}
 
 	@Test

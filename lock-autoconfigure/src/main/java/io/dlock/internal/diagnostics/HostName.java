@@ -1,0 +1,88 @@
+package io.dlock.internal.diagnostics;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
+
+import org.springframework.util.StringUtils;
+import org.springframework.util.function.SingletonSupplier;
+
+/**
+ * Finds the name of this machine or pod for the default instance ID.
+ * <p>
+ * {@link InetAddress#getLocalHost()} is the last resort, because it also resolves the
+ * name, which takes several seconds if the name server does not respond. A timeout alone
+ * would not be enough: under a CPU limit, even a successful lookup can exceed it.
+ */
+public final class HostName {
+
+	/** Container runtimes set the first variable, and Windows sets the second. */
+	private static final List<String> VARIABLES = List.of("HOSTNAME", "COMPUTERNAME");
+
+	private static final Path LINUX_FILE = Path.of("/proc/sys/kernel/hostname");
+
+	private static final Duration LOOKUP_TIMEOUT = Duration.ofSeconds(1);
+
+	/** The name is only a label, so it is safe for instances to share this one. */
+	private static final String FALLBACK = "localhost";
+
+	private static final Supplier<String> name = SingletonSupplier
+		.of(() -> find(System.getenv(), LINUX_FILE, () -> InetAddress.getLocalHost().getHostName()));
+
+	private HostName() {
+	}
+
+	/** Returns the name. Only the first call in a JVM can block, for up to a second. */
+	public static String get() {
+		return name.get();
+	}
+
+	static String find(Map<String, String> environment, Path file, Callable<String> lookup) {
+		for (String variable : VARIABLES) {
+			String value = environment.getOrDefault(variable, "");
+			if (StringUtils.hasText(value)) {
+				return value.strip();
+			}
+		}
+		String content = read(file);
+		return content.isEmpty() ? callWithTimeout(lookup) : content;
+	}
+
+	private static String read(Path file) {
+		try {
+			return Files.readString(file).strip();
+		}
+		catch (IOException ex) {
+			return ""; // Not on Linux.
+		}
+	}
+
+	/** A lookup cannot be interrupted, so a slow one is left to end on its own. */
+	private static String callWithTimeout(Callable<String> lookup) {
+		FutureTask<String> task = new FutureTask<>(lookup);
+		Thread thread = new Thread(task, "dlock-host-name");
+		thread.setDaemon(true);
+		thread.start();
+		try {
+			return task.get(LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+			return FALLBACK;
+		}
+		catch (ExecutionException | TimeoutException ex) {
+			return FALLBACK;
+		}
+	}
+
+}
