@@ -2,8 +2,11 @@ package io.dlock.sample;
 
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
+import io.dlock.event.LockListeningEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 import org.springframework.context.event.EventListener;
 import org.springframework.core.annotation.Order;
@@ -16,10 +19,17 @@ import org.springframework.stereotype.Component;
 @Component
 class LeaderListener {
 
+	private static final Logger logger = LoggerFactory.getLogger(LeaderListener.class);
+
 	private final OrderImporter importer;
 
 	LeaderListener(OrderImporter importer) {
 		this.importer = importer;
+	}
+
+	@EventListener(condition = "#event.key == 'imports'")
+	void logWaiting(LockListeningEvent event) {
+		logger.info("This instance is waiting to take over '{}' from {}", event.getKey(), event.getHolder());
 	}
 
 	@EventListener(condition = "#event.key == 'imports'")

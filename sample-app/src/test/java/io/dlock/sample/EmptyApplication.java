@@ -1,13 +1,12 @@
 package io.dlock.sample;
 
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
-import org.springframework.scheduling.annotation.EnableScheduling;
 
 /**
- * An application without components, for tests that import the beans that they need.
+ * An application without components or scheduling, for tests that import the beans that
+ * they need.
  */
 @EnableAutoConfiguration
-@EnableScheduling
 class EmptyApplication {
 
 }

@@ -1,106 +1,110 @@
 package io.dlock.sample;
 
-import java.time.Duration;
-
 import io.dlock.LockRegistry;
-import io.dlock.annotation.SingletonJob;
-import io.dlock.event.LockLostEvent;
+import io.dlock.LockTimeoutException;
+import io.dlock.sample.LockEventRecorder.Entry;
 import io.dlock.test.TestLocks;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
-import org.springframework.context.annotation.Import;
-import org.springframework.context.event.EventListener;
-import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.test.context.bean.override.mockito.MockitoBean;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.tuple;
+import static org.awaitility.Awaitility.await;
+import static org.mockito.Mockito.atLeastOnce;
+import static org.mockito.Mockito.clearInvocations;
 import static org.mockito.Mockito.never;
-import static org.mockito.Mockito.timeout;
 import static org.mockito.Mockito.verify;
 
 /**
- * Tests a listener, a job and a service with the in-memory store, as described in the
- * documentation.
+ * Tests the listener, the jobs and the service with the in-memory store. Scheduling is
+ * not enabled, so a job runs only when a test calls it.
  */
-@SpringBootTest(classes = EmptyApplication.class,
-		properties = { "dlock.store=memory", "dlock.leader-election.keys=imports" })
-@Import({ InMemoryStoreTests.ImportListener.class, InMemoryStoreTests.InvoiceJob.class,
-		InMemoryStoreTests.PaymentService.class })
+@SpringBootTest(
+		classes = { EmptyApplication.class, LeaderListener.class, InvoiceJob.class, ReportJob.class,
+				AccountService.class, InvoicePrinter.class, LockEventRecorder.class },
+		properties = "dlock.store=memory")
 class InMemoryStoreTests {
 
 	@Autowired
 	private TestLocks locks;
 
+	@Autowired
+	private LockRegistry registry;
+
 	@MockitoBean
-	private Backend backend;
+	private OrderImporter importer;
+
+	@MockitoBean
+	private InvoiceRepository invoices;
 
 	@Test
 	void importStopsWhenLeadershipIsLost() {
-		this.locks.expire("imports");
-		verify(this.backend, timeout(5000).atLeastOnce()).stopImport();
+		awaitLeadership();
+		this.locks.takeOver("imports");
+		await().untilAsserted(() -> verify(this.importer, atLeastOnce()).stop());
 	}
 
 	@Test
-	void jobIsSkippedWhileLockIsHeldElsewhere(@Autowired InvoiceJob job) {
+	void importStopsWhenLeaderLeavesElection() {
+		awaitLeadership();
+		this.registry.joinElection("imports").close();
+		await().untilAsserted(() -> verify(this.importer, atLeastOnce()).stop());
+	}
+
+	@Test
+	@ExtendWith(OutputCaptureExtension.class)
+	void followerWaitsAndStartsImportWhenItTakesOver(CapturedOutput output) {
+		awaitLeadership();
+		this.locks.takeOver("imports");
+		await().untilAsserted(() -> assertThat(output).contains("waiting to take over 'imports'"));
+		clearInvocations(this.importer);
+		this.locks.releaseElsewhere("imports");
+		await().untilAsserted(() -> verify(this.importer).start());
+	}
+
+	@Test
+	void invoiceJobIsSkippedWhileLockIsHeldElsewhere(@Autowired InvoiceJob job) throws InterruptedException {
 		this.locks.holdElsewhere("invoices");
 		job.sendInvoices();
-		verify(this.backend, never()).sendInvoices();
+		verify(this.invoices, never()).findOpen();
 		this.locks.releaseElsewhere("invoices");
 		job.sendInvoices();
-		verify(this.backend).sendInvoices();
+		verify(this.invoices).findOpen();
 	}
 
 	@Test
-	void payWhenAccountIsLockedElsewhereTimesOut(@Autowired PaymentService payments) {
-		this.locks.holdElsewhere("account:7");
+	void reportJobIsSkippedWhileLockIsHeldElsewhere(@Autowired ReportJob job, @Autowired LockEventRecorder events)
+			throws InterruptedException {
+		this.locks.holdElsewhere("report");
+		job.writeReport();
+		await().untilAsserted(() -> assertThat(events.getEntries()).extracting(Entry::key, Entry::type)
+			.contains(tuple("report", "failed")));
+	}
+
+	@Test
+	void chargeTimesOutOnlyForAccountThatIsLockedElsewhere(@Autowired AccountService accounts)
+			throws InterruptedException {
+		this.locks.holdElsewhere("account:Hotel");
 		// The timeout elapses without real waiting.
-		assertThat(payments.pay("7")).isFalse();
+		assertThatExceptionOfType(LockTimeoutException.class)
+			.isThrownBy(() -> accounts.charge(new Invoice(1, "Hotel", 100)));
+		Invoice other = new Invoice(2, "Bakery", 100);
+		accounts.charge(other);
+		verify(this.invoices).isOpen(other);
 	}
 
-	interface Backend {
-
-		void stopImport();
-
-		void sendInvoices();
-
-	}
-
-	static class ImportListener {
-
-		@Autowired
-		private Backend backend;
-
-		@EventListener(condition = "#event.key == 'imports'")
-		void onLost(LockLostEvent event) {
-			this.backend.stopImport();
-		}
-
-	}
-
-	static class InvoiceJob {
-
-		@Autowired
-		private Backend backend;
-
-		@SingletonJob("invoices")
-		@Scheduled(cron = "0 0 2 * * *")
-		void sendInvoices() {
-			this.backend.sendInvoices();
-		}
-
-	}
-
-	static class PaymentService {
-
-		@Autowired
-		private LockRegistry locks;
-
-		boolean pay(String account) {
-			return this.locks.obtain("account:" + account).tryCall(Duration.ofSeconds(5), () -> true).orElse(false);
-		}
-
+	private void awaitLeadership() {
+		await().until(() -> this.registry.holder("imports").isPresent());
+		await().until(this.registry.joinElection("imports")::isLeader);
+		// The reset after the previous test has also stopped the importer.
+		clearInvocations(this.importer);
 	}
 
 }

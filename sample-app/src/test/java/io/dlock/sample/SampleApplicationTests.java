@@ -30,8 +30,9 @@ class SampleApplicationTests {
 	void eachInvoiceIsSentAndChargedOnce() {
 		await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> assertThat(sentInvoices()).hasSizeGreaterThan(1));
 		assertThat(sentInvoices()).doesNotHaveDuplicates();
-		assertThat(queryForInt("SELECT SUM(balance) FROM account"))
-			.isEqualTo(queryForInt("SELECT SUM(amount) FROM invoice WHERE id IN (SELECT invoice FROM outbox)"));
+		// Retried because the job can commit between the two queries.
+		await().untilAsserted(() -> assertThat(queryForInt("SELECT SUM(balance) FROM account"))
+			.isEqualTo(queryForInt("SELECT SUM(amount) FROM invoice WHERE id IN (SELECT invoice FROM outbox)")));
 	}
 
 	@Test
