@@ -23,3 +23,27 @@ dlock:
   sentinel:
     master: mymaster
     nodes: [127.0.0.1:26379, 127.0.0.1:26380, 127.0.0.1:26381]
+
+---
+# A PostgreSQL database that all instances share.
+spring.config.activate.on-profile: postgresql
+spring:
+  datasource:
+    url: jdbc:postgresql://localhost:5432/invoices
+    username: invoices
+  sql:
+    init:
+      mode: always
+      schema-locations: classpath:schema-postgresql.sql
+
+---
+# A MariaDB database that all instances share.
+spring.config.activate.on-profile: mariadb
+spring:
+  datasource:
+    url: jdbc:mariadb://localhost:3306/invoices
+    username: invoices
+  sql:
+    init:
+      mode: always
+      schema-locations: classpath:schema-mariadb.sql

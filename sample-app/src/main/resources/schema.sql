@@ -1,3 +1,4 @@
+-- The schema for H2. The postgresql and mariadb profiles each select another script.
 CREATE TABLE account (customer VARCHAR(40) PRIMARY KEY, balance INT NOT NULL);
 INSERT INTO account VALUES ('Bakery', 0), ('Bookshop', 0), ('Florist', 0), ('Garage', 0), ('Hotel', 0), ('School', 0);
 

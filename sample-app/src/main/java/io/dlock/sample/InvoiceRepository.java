@@ -1,11 +1,14 @@
 package io.dlock.sample;
 
 import java.util.List;
+import java.util.Objects;
 
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.jdbc.core.simple.JdbcClient;
+import org.springframework.jdbc.support.GeneratedKeyHolder;
+import org.springframework.jdbc.support.KeyHolder;
 import org.springframework.stereotype.Repository;
 
 /**
@@ -25,10 +28,9 @@ public class InvoiceRepository {
 	}
 
 	public Invoice create(String customer, int amount) {
-		return this.jdbc.sql("SELECT * FROM FINAL TABLE (INSERT INTO invoice (customer, amount) VALUES (?, ?))")
-			.params(customer, amount)
-			.query(Invoice.class)
-			.single();
+		KeyHolder id = new GeneratedKeyHolder();
+		this.jdbc.sql("INSERT INTO invoice (customer, amount) VALUES (?, ?)").params(customer, amount).update(id, "id");
+		return new Invoice(Objects.requireNonNull(id.getKey()).longValue(), customer, amount);
 	}
 
 	public List<Invoice> findOpen() {
