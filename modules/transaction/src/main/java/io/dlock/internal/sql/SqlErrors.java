@@ -16,11 +16,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SqlErrors {
 
-	public static final String CONNECTION_REJECTED = "08004";
-
 	public static final String UNDEFINED_TABLE = "42P01";
 
-	public static final String INSUFFICIENT_RESOURCES = "53000";
+	private static final String CONNECTION_REJECTED = "08004";
 
 	private static final int MYSQL_SYNTAX_ERROR = 1064;
 

@@ -5,8 +5,10 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 
 import io.dlock.internal.sql.SqlErrors;
 import io.dlock.internal.store.StoreTimer;
@@ -18,9 +20,20 @@ import io.dlock.internal.store.StoreTimer;
  */
 final class JdbcConnector {
 
-	static final Duration MAX_BACKOFF = Duration.ofSeconds(30);
-
 	private static final Duration MIN_BACKOFF = Duration.ofMillis(250);
+
+	private static final Duration MAX_BACKOFF = Duration.ofSeconds(30);
+
+	/** The backoff precedes an attempt and also extends its timeout. */
+	static final Duration MAX_RECONNECT_DELAY = MAX_BACKOFF.multipliedBy(2);
+
+	/**
+	 * Limits the number of pending logins, each of which occupies a thread. If the driver
+	 * gives up after 40 seconds and the command timeout is 2 seconds, a login starts
+	 * about every 10 seconds, and at most five are pending. A fixed limit would prevent a
+	 * reconnect forever if the driver never gives up.
+	 */
+	private static final Duration GRACE_PER_PENDING_LOGIN = Duration.ofSeconds(1);
 
 	/** No command waits for a replacement, so its login may take this much longer. */
 	private static final Duration REPLACEMENT_GRACE_PERIOD = Duration.ofSeconds(5);
@@ -31,7 +44,17 @@ final class JdbcConnector {
 
 	private final BooleanSupplier closed;
 
+	private final AtomicInteger pendingLogins = new AtomicInteger();
+
+	/** The result of the latest {@link #connect()}. */
+	private volatile CompletableFuture<LockTable> currentAttempt = new CompletableFuture<>();
+
+	// Only the session thread uses the following fields.
+
 	private Duration backoff = MIN_BACKOFF;
+
+	/** How much longer than three command timeouts the next attempt waits for a login. */
+	private Duration gracePeriod = MIN_BACKOFF;
 
 	/**
 	 * Creates a connector.
@@ -44,16 +67,19 @@ final class JdbcConnector {
 	}
 
 	/**
-	 * Opens a connection for a session that has none. The backoff also extends the login
-	 * timeout, so a server whose logins are always slow is eventually reached.
+	 * Opens a connection for a session that has none. A login that times out may be slow,
+	 * or its host may be gone. It therefore continues alongside the following attempts,
+	 * and the first login that the server accepts or rejects decides the current attempt.
 	 */
 	VerifiedConnection connect() throws SQLException {
-		return open(this.backoff, true);
+		this.currentAttempt = new CompletableFuture<>();
+		return verify(loginWithin(this.gracePeriod, () -> this.currentAttempt), true);
 	}
 
 	/** Opens a connection that will replace a working one. */
 	VerifiedConnection connectReplacement() throws SQLException {
-		return open(REPLACEMENT_GRACE_PERIOD, false);
+		CompletableFuture<LockTable> attempt = new CompletableFuture<>();
+		return verify(loginWithin(REPLACEMENT_GRACE_PERIOD, () -> attempt), false);
 	}
 
 	/**
@@ -61,23 +87,33 @@ final class JdbcConnector {
 	 * because the server logs each of them. An unreachable server is retried quickly.
 	 */
 	void backOff(Throwable failure) {
-		await(() -> false, this.backoff);
-		// Other exceptions typically come from a credentials provider.
-		boolean rejected = !(failure instanceof SQLException) || SqlErrors.isConnectionRejected(failure);
-		if (!rejected) {
-			resetBackoff();
+		if (failure instanceof LoginTimeoutException) {
+			// The login may still be accepted or rejected, so the next attempt starts
+			// immediately to receive that result, and the backoff remains as it is.
+			this.gracePeriod = min(GRACE_PER_PENDING_LOGIN.multipliedBy(this.pendingLogins.get()), MAX_RECONNECT_DELAY);
 			return;
 		}
-		Duration doubled = this.backoff.multipliedBy(2);
-		this.backoff = (doubled.compareTo(MAX_BACKOFF) < 0) ? doubled : MAX_BACKOFF;
+		await(() -> false, this.backoff);
+		this.backoff = isRejection(failure) ? min(this.backoff.multipliedBy(2), MAX_BACKOFF) : MIN_BACKOFF;
+		// A server that is slow to reject a login should not receive a second one.
+		this.gracePeriod = this.backoff;
 	}
 
 	void resetBackoff() {
 		this.backoff = MIN_BACKOFF;
+		this.gracePeriod = MIN_BACKOFF;
 	}
 
-	private VerifiedConnection open(Duration gracePeriod, boolean reconnect) throws SQLException {
-		LockTable table = loginWithin(this.settings.timeout().multipliedBy(3).plus(gracePeriod));
+	private static boolean isRejection(Throwable failure) {
+		// Other exceptions typically come from a credentials provider.
+		return !(failure instanceof SQLException) || SqlErrors.isConnectionRejected(failure);
+	}
+
+	private static Duration min(Duration first, Duration second) {
+		return (first.compareTo(second) < 0) ? first : second;
+	}
+
+	private VerifiedConnection verify(LockTable table, boolean reconnect) throws SQLException {
 		try {
 			if (reconnect) {
 				table.assertNoAbandonedStatement();
@@ -91,18 +127,20 @@ final class JdbcConnector {
 	}
 
 	/**
-	 * Logs in on a separate thread, which is abandoned if the login hangs. Not every
+	 * Logs in on a separate thread, which is left behind if the login hangs. Not every
 	 * driver has a login timeout, and those that do disagree on its unit.
+	 * @param recipient supplies the attempt that receives the server's response
 	 */
-	private LockTable loginWithin(Duration timeout) throws SQLException {
-		CompletableFuture<LockTable> attempt = new CompletableFuture<>();
+	private LockTable loginWithin(Duration gracePeriod, Supplier<CompletableFuture<LockTable>> recipient)
+			throws SQLException {
+		Duration timeout = this.settings.timeout().multipliedBy(3).plus(gracePeriod);
+		CompletableFuture<LockTable> attempt = recipient.get();
 		Thread caller = Thread.currentThread();
-		StoreTimer.newThread("dlock-login", () -> runLogin(attempt, caller)).start();
+		StoreTimer.newThread("dlock-login", () -> runLogin(attempt, recipient, caller)).start();
 		await(attempt::isDone, timeout);
-		// Has no effect if the login has completed. The SQL state increases the backoff.
-		attempt.completeExceptionally(new SQLException(
-				"Login to %s timed out after %s ms".formatted(this.settings.dataSource(), timeout.toMillis()),
-				SqlErrors.CONNECTION_REJECTED));
+		// Has no effect if a login has completed the attempt.
+		attempt.completeExceptionally(new LoginTimeoutException(
+				"Login to %s timed out after %s ms".formatted(this.settings.dataSource(), timeout.toMillis())));
 		try {
 			return attempt.join();
 		}
@@ -114,17 +152,21 @@ final class JdbcConnector {
 		}
 	}
 
-	private void runLogin(CompletableFuture<LockTable> attempt, Thread caller) {
+	private void runLogin(CompletableFuture<LockTable> ownAttempt, Supplier<CompletableFuture<LockTable>> recipient,
+			Thread caller) {
+		this.pendingLogins.incrementAndGet();
 		try {
 			LockTable table = login();
-			boolean timedOut = !attempt.complete(table);
-			if (timedOut) {
+			boolean accepted = recipient.get().complete(table);
+			if (!accepted) {
 				table.close();
 			}
 		}
 		catch (Throwable ex) {
-			attempt.completeExceptionally(ex);
+			// A network error does not end a later attempt, which may reach another host.
+			(isRejection(ex) ? recipient.get() : ownAttempt).completeExceptionally(ex);
 		}
+		this.pendingLogins.decrementAndGet();
 		LockSupport.unpark(caller);
 	}
 
@@ -158,6 +200,16 @@ final class JdbcConnector {
 	static void park(long nanos) {
 		LockSupport.parkNanos(nanos);
 		boolean unused = Thread.interrupted();
+	}
+
+	/** Reports that the server has neither accepted nor rejected a login yet. */
+	@SuppressWarnings("serial")
+	private static final class LoginTimeoutException extends SQLException {
+
+		LoginTimeoutException(String message) {
+			super(message);
+		}
+
 	}
 
 }

@@ -116,13 +116,9 @@ public class JdbcLockStore implements LockStore {
 		return command.apply(current);
 	}
 
-	/**
-	 * Returns twice the maximum backoff, because {@link JdbcConnector} adds it to the
-	 * login timeout and also waits for it after a failed login.
-	 */
 	@Override
 	public Duration maxReconnectBackoff() {
-		return JdbcConnector.MAX_BACKOFF.multipliedBy(2);
+		return JdbcConnector.MAX_RECONNECT_DELAY;
 	}
 
 	@Override

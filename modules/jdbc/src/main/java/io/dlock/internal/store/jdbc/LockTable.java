@@ -357,8 +357,9 @@ final class LockTable implements AutoCloseable {
 				ResultSet running = statement.getResultSet()) {
 			while (running.next()) {
 				if (String.valueOf(running.getString("info")).contains(query.marker())) {
+					// Without an SQL state, this does not count as a rejected login.
 					throw new SQLException("The server is still executing an earlier statement, which is waiting for: "
-							+ running.getString("state"), SqlErrors.INSUFFICIENT_RESOURCES);
+							+ running.getString("state"));
 				}
 			}
 		}

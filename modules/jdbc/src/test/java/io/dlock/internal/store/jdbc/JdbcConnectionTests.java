@@ -7,10 +7,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 
 import javax.sql.DataSource;
 
 import io.dlock.internal.store.StoreListener;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.mockito.Answers;
 
@@ -104,6 +108,68 @@ class JdbcConnectionTests {
 		store.start("app:one", this.listener);
 		verify(this.listener, timeout(20_000)).connected();
 		verify(this.dataSource, atLeast(2)).getConnection();
+		store.stop();
+	}
+
+	/**
+	 * The driver gives up on each login only after dlock's timeout. With a backoff, the
+	 * eighth login would start after more than a minute.
+	 */
+	@Test
+	@Tag("slow")
+	void loginsToASilentHostAreRetriedWithoutBackoff() throws SQLException {
+		AtomicReference<CompletableFuture<Void>> latest = new AtomicReference<>(new CompletableFuture<>());
+		given(this.dataSource.getConnection()).willAnswer((call) -> {
+			CompletableFuture<Void> driverTimeout = new CompletableFuture<>();
+			latest.getAndSet(driverTimeout).complete(null);
+			driverTimeout.join();
+			throw new SQLException("connect timed out", "08001");
+		});
+		JdbcLockStore store = store(this.dataSource, Duration.ofMillis(10));
+		store.start("app:one", this.listener);
+		try {
+			verify(this.dataSource, timeout(50_000).atLeast(8)).getConnection();
+		}
+		finally {
+			store.stop();
+			latest.get().complete(null);
+		}
+	}
+
+	@Test
+	@Tag("slow")
+	void eachPendingLoginDelaysTheNextButDoesNotPreventIt() throws SQLException {
+		CompletableFuture<Connection> hangingLogin = new CompletableFuture<>();
+		List<Long> startNanos = new CopyOnWriteArrayList<>();
+		given(this.dataSource.getConnection()).willAnswer((call) -> {
+			startNanos.add(System.nanoTime());
+			return (startNanos.size() <= 4) ? hangingLogin.join() : this.database.getConnection();
+		});
+		JdbcLockStore store = store(this.dataSource, Duration.ofMillis(10));
+		long beganNanos = System.nanoTime();
+		store.start("app:one", this.listener);
+		verify(this.listener, timeout(50_000).atLeastOnce()).connected();
+		store.stop();
+		hangingLogin.completeExceptionally(new SQLException("connection failed"));
+		assertThat(Duration.ofNanos(startNanos.get(4) - beganNanos)).isGreaterThan(Duration.ofSeconds(1 + 2 + 3));
+	}
+
+	/** For example, the server's directory service is slow to deny the password. */
+	@Test
+	@Tag("slow")
+	void rejectionsAfterTheLoginTimeoutAreReportedAndBackOff() throws SQLException {
+		SQLException rejection = new SQLException("wrong password", "28P01");
+		AtomicInteger pending = new AtomicInteger();
+		given(this.dataSource.getConnection()).willAnswer((call) -> {
+			pending.incrementAndGet();
+			await().pollDelay(Duration.ofMillis(1200)).until(() -> true);
+			pending.decrementAndGet();
+			throw rejection;
+		});
+		JdbcLockStore store = store(this.dataSource, Duration.ofMillis(10));
+		store.start("app:one", this.listener);
+		verify(this.listener, timeout(20_000).atLeastOnce()).disconnected(rejection);
+		await().during(Duration.ofMillis(1500)).until(() -> pending.get() == 0);
 		store.stop();
 	}
 

@@ -620,7 +620,8 @@ class JdbcLockStoreTests {
 
 		/**
 		 * No server timeout ends a commit that waits for its standby. The URL sets a role
-		 * that cannot see the statements of the login user.
+		 * that cannot see the statements of the login user. If the reconnects backed off,
+		 * they would take two minutes.
 		 */
 		@Test
 		@Tag("slow")
@@ -634,7 +635,7 @@ class JdbcLockStoreTests {
 				await().until(() -> {
 					int failures = shortTimeout.listener().causes().size();
 					shortTimeout.store().acquire(shortTimeout.request("row" + failures, 1, LONG_TTL, null));
-					return failures > 4;
+					return failures > 10;
 				});
 				assertThat(SERVER.queryForInt("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"))
 					.isEqualTo(1);
