@@ -36,12 +36,6 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 
 	private static final Duration COMMIT_POLL_INTERVAL = Duration.ofMillis(100);
 
-	/**
-	 * Covers the cleanup of a transaction that Spring has neither committed nor rolled
-	 * back. It restores auto-commit, which commits the writes, and has no callback.
-	 */
-	private static final Duration CLEANUP_GRACE_PERIOD = Duration.ofSeconds(1);
-
 	/** Modified under this object's monitor, which also guards the remaining fields. */
 	private final Map<String, Lease> leasesByKey = new ConcurrentHashMap<>();
 
@@ -167,9 +161,22 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 					pollCommit(transaction, synchronizations, earlierSuspensions);
 					return;
 				}
+				this.completed = true;
 			}
-			PinnedLeases.schedule(this.leasesByKey.values(), CLEANUP_GRACE_PERIOD, this::complete);
+			releaseAfterTtl();
 		});
+	}
+
+	/**
+	 * Covers the cleanup of a transaction that Spring has neither committed nor rolled
+	 * back. The cleanup waits for any running statement and then restores auto-commit,
+	 * which commits the writes. It has no callback, so each lock is kept for as long as
+	 * after a crash.
+	 */
+	private void releaseAfterTtl() {
+		// The actions refer to this object, whose garbage collection would end the wait.
+		this.leasesByKey
+			.forEach((key, lease) -> PinnedLeases.scheduleAfterTtl(lease, () -> release(leasesOf(List.of(key)))));
 	}
 
 	private void complete() {

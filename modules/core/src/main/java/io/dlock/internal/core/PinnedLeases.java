@@ -51,6 +51,15 @@ public final class PinnedLeases {
 	}
 
 	/**
+	 * Runs an action after the TTL of a lease, unless its registry stops.
+	 * @param pinned a lease that {@link #pin} has returned
+	 */
+	public static void scheduleAfterTtl(Lease pinned, Runnable action) {
+		HeldLease lease = ((LeaseHandle) pinned).lease();
+		lease.schedule(lease.definition().ttl(), action);
+	}
+
+	/**
 	 * Runs an action once the lock of a lost lease can pass to the next holder. After a
 	 * revocation or an exceeded {@code maxHold}, the store reserves the lock until it is
 	 * released or its TTL expires.

@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicLong;
 
 import io.dlock.StaleLockException;
 import io.dlock.annotation.WithLock;
@@ -37,7 +36,9 @@ import static org.awaitility.Awaitility.await;
 @ExtendWith(OutputCaptureExtension.class)
 class ReactiveTransactionCallbackTests {
 
-	private final AopTestContext context = new AopTestContext(Duration.ofSeconds(1), Duration.ofHours(1));
+	private static final Duration TTL = Duration.ofHours(1);
+
+	private final AopTestContext context = new AopTestContext(Duration.ofSeconds(1), TTL);
 
 	private final Seats seats = this.context.start(Seats.class, Application.class, TestTransactionManager.class);
 
@@ -55,26 +56,36 @@ class ReactiveTransactionCallbackTests {
 	void lockIsReleasedIfCallbackFails(Callback callback) {
 		for (Exception failure : new Exception[] { new IllegalArgumentException(), new TimeoutException() }) {
 			Mono<Void> registration = callback.register(Mono.error(failure));
-			assertReleases(this.seats.book(registration));
-			assertReleases(this.seats.inNewTransaction(registration.then(this.booking)));
-			assertReleases(this.seats.inNewTransaction(this.booking.then(registration)));
+			boolean abandoned = callback == Callback.BEFORE_COMMIT && failure instanceof TimeoutException;
+			Duration step = abandoned ? TTL : Duration.ZERO;
+			assertReleases(this.seats.book(registration), step);
+			assertReleases(this.seats.inNewTransaction(registration.then(this.booking)), step);
+			assertReleases(this.seats.inNewTransaction(this.booking.then(registration)), step);
 		}
 	}
 
-	private void assertReleases(Mono<Void> call) {
+	private void assertReleases(Mono<Void> call, Duration clockStep) {
 		this.context.log().clear();
 		call.onErrorComplete().block();
-		await().until(() -> this.context.log().contains("released seat") && !this.context.isHeld("seat"));
+		await().until(() -> {
+			this.context.locks.advance(clockStep);
+			return this.context.log().contains("released seat") && !this.context.isHeld("seat");
+		});
 	}
 
-	/** Spring does not roll back, so R2DBC commits when auto-commit is restored. */
+	/**
+	 * Spring does not roll back, so R2DBC commits when auto-commit is restored, which
+	 * waits for any statement that is still running.
+	 */
 	@Test
-	void lockOutlastsCleanupAfterCheckedException() {
-		AtomicLong failureNanos = new AtomicLong();
-		Mono<Void> timeout = Mono.<Void>error(new TimeoutException())
-			.doOnError((failure) -> failureNanos.set(System.nanoTime()));
-		assertReleases(this.seats.book(Callback.BEFORE_COMMIT.register(timeout)));
-		assertThat(Duration.ofNanos(System.nanoTime() - failureNanos.get())).isGreaterThan(Duration.ofSeconds(1));
+	void lockIsKeptForOneTtlAfterCheckedException() {
+		this.seats.book(Callback.BEFORE_COMMIT.register(Mono.error(new TimeoutException()))).onErrorComplete().block();
+		await().during(Duration.ofMillis(500)).until(() -> this.context.isHeld("seat"));
+		this.context.locks.advance(TTL.minusMinutes(5));
+		System.gc(); // The transaction is unreachable by now.
+		await().during(Duration.ofMillis(500)).until(() -> this.context.isHeld("seat"));
+		this.context.locks.advance(Duration.ofMinutes(10));
+		await().until(() -> !this.context.isHeld("seat"));
 		assertThat(this.transactions.outcomes).isEmpty();
 	}
 
