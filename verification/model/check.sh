@@ -1,14 +1,17 @@
 #!/usr/bin/env bash
-# Checks the model of the lock protocol (dlock.pml). Needs spin and a C compiler.
+# Checks the models of the lock protocol (dlock.pml and partition.pml). Needs spin and a C compiler.
 #
 # Usage: check.sh [substring of the names of the configurations or rules to select]
 #
 # "holds" explores every state within the bounds of a run and must find no violation.
 # "breaks" reruns the preceding configuration without one rule and must violate the given property.
+# "fails" reruns it with a fault that the protocol does not cover, and must violate the given property.
+# "reaches" reruns it and must find the given goal, which shows that the configuration does not hold vacuously.
 set -uo pipefail
 
 only=${1:-}
-model=$(cd "$(dirname "$0")" && pwd)/dlock.pml
+directory=$(cd "$(dirname "$0")" && pwd)
+model=dlock.pml
 work=$(mktemp -d) && cd "$work" || exit 1
 trap 'rm -rf "$work"' EXIT
 unexpected=0
@@ -17,14 +20,14 @@ flags=
 
 # Prints the number of the violated property, or "none" after an exhaustive search.
 search() { # flags
-    rm -f ./* && cp "$model" .
+    rm -f ./* && cp "$directory/$model" .
     # shellcheck disable=SC2086 # the flags must be split into words
-    spin -a $1 dlock.pml >log 2>&1 &&
+    spin -a $1 "$model" >log 2>&1 &&
         "${CC:-cc}" -O1 -w -DSAFETY -DNOREDUCE -DNOFAIR -DVECTORSZ=512 -DMEMLIM=4000 -o pan pan.c >>log 2>&1 &&
         ./pan -m20000 -n -E >log 2>&1 || { tail -n 5 log; return; }
-    if [[ -f dlock.pml.trail ]]; then
+    if [[ -f $model.trail ]]; then
         # shellcheck disable=SC2086
-        spin -t $1 dlock.pml | sed -n 's/.*violates property //p'
+        spin -t $1 "$model" | sed -n 's/.*violates property //p'
     elif grep -q 'Search not completed\|max search depth too small' log; then
         echo "incomplete search"
     else
@@ -36,9 +39,9 @@ run() { # kind, name, flags, expected property
     [[ $configuration == *"$only"* || $2 == *"$only"* ]] || return 0
     local started=$SECONDS found
     found=$(search "$3")
-    printf '%-6s %-30s violated property: %s (%d s)\n' "$1" "$2" "$found" $((SECONDS - started))
+    printf '%-7s %-30s violated property: %s (%d s)\n' "$1" "$2" "$found" $((SECONDS - started))
     if [[ $found != "$4" ]]; then
-        echo "       ^ expected: $4"
+        echo "        ^ expected: $4"
         unexpected=$((unexpected + 1))
     fi
 }
@@ -51,6 +54,14 @@ holds() { # name, flags
 
 breaks() { # rule, property
     run breaks "without-$1" "$flags -DWITHOUT_$(tr a-z- A-Z_ <<<"$1")" "$2"
+}
+
+fails() { # fault, property
+    run fails "with-$1" "$flags -DWITH_$(tr a-z- A-Z_ <<<"$1")" "$2"
+}
+
+reaches() { # goal
+    run reaches "$1" "$flags -DGOAL_$(tr a-z- A-Z_ <<<"$1")" 13
 }
 
 # Messages are slow, leases expire, and waiters time out.
@@ -136,6 +147,27 @@ holds  push-shared-clock-step "-DPUSHES -DLIMITS=90 -DEND=3 -DTTL=3 -DCLOCK_STEP
 breaks granted-ttl 1
 breaks open-request 1
 holds  push-shared-failover "-DPUSHES -DLIMITS=90 -DEND=3 -DIDS=1 -DTTL=3 -DFAILOVERS=1 -DRECONNECTS -DGRACE"
+
+# With Sentinel, a partition leaves two writable masters, and grants and renewals need confirmation.
+model=partition.pml
+holds   partition "-DSENTINELS=3"
+reaches both-masters
+reaches handover
+reaches renewal-by-replica
+reaches restored-grant
+breaks  confirmed-grant 12
+breaks  confirmed-handover 12
+breaks  confirmed-renewal 12
+breaks  later-wait 12
+breaks  later-poll 12
+breaks  half-of-sentinels 12
+breaks  same-master 12
+fails   two-steps 12
+fails   lagging-replica 12
+fails   isolated-replica 12
+fails   lagging-sentinels 12
+holds   partition-two-sentinels "-DSENTINELS=2"
+holds   partition-four-sentinels "-DSENTINELS=4"
 
 ((unexpected == 0)) && echo "All as expected" || echo "$unexpected unexpected results"
 exit $((unexpected > 0))
