@@ -42,6 +42,12 @@ public final class RedisErrors {
 			Remedy.forSetup("unknown command .CLUSTER", "the server is a sentinel. Set dlock.sentinel.nodes"),
 			Remedy.forSetup("unknown command .EVALSHA",
 					"the server is a sentinel or does not permit Lua scripts. For sentinels, set dlock.sentinel.nodes"),
+			// Before Redis 5, a script cannot write after TIME. Before Redis 6, SET has
+			// no
+			// KEEPTTL option, and AUTH accepts no username.
+			Remedy.always(
+					"after non deterministic commands|Error running script.*ERR syntax error|arguments for 'auth'",
+					"dlock requires Redis 6.0 or later. Upgrade the server"),
 			Remedy.always("bad lua script", "set script_check_enable to 0 in the parameters of the managed service"),
 			Remedy.forSetup("unknown command .SENTINEL|cluster support disabled",
 					"the server is neither a sentinel nor a cluster node. Set dlock.host"),
@@ -78,11 +84,14 @@ public final class RedisErrors {
 	/** The arguments of an unknown command, which may include a password. */
 	private static final String ARGUMENTS = ", with args beginning with:.*";
 
+	/** Advice of Redis 4 that only the author of a script could follow. */
+	private static final String SCRIPT_ADVICE = "\\. Call redis\\.replicate_commands.*";
+
 	/** The final period, and the script location that Redis 7 appends. */
 	private static final String SCRIPT_SUFFIX = "\\.?( script: \\w+, on .*)?\\s*$";
 
 	private static final Pattern OMITTED_DETAILS = Pattern
-		.compile(SCRIPT_PREFIX + "|" + ARGUMENTS + "|" + SCRIPT_SUFFIX, Pattern.DOTALL);
+		.compile(SCRIPT_PREFIX + "|" + ARGUMENTS + "|" + SCRIPT_ADVICE + "|" + SCRIPT_SUFFIX, Pattern.DOTALL);
 
 	/** Lettuce's error if the server closes a connection before the handshake starts. */
 	private static final String CLOSED_BEFORE_HANDSHAKE = "RedisHandshakeHandler not registered";

@@ -112,6 +112,28 @@ class RedisErrorsTests {
 					"LettuceClientConfigurationBuilderCustomizer");
 	}
 
+	/** Redis 4 fails on every acquisition, and Redis 5 only on a force-release. */
+	@ParameterizedTest
+	@ValueSource(strings = { "@user_script: 16: Write commands not allowed after non deterministic commands",
+			"@user_script: 16: Write commands not allowed after non deterministic commands. Call"
+					+ " redis.replicate_commands() at the start of your script in order to switch to single commands"
+					+ " replication mode. ",
+			"ERR syntax error " })
+	void translateScriptErrorOfOldRedisNamesRequiredVersion(String error) {
+		String reply = "ERR Error running script (call to f_" + SCRIPT + "): @user_script:16: " + error;
+		assertThat(RedisErrors.translate(new RedisCommandExecutionException(reply)))
+			.hasMessageContaining("requires Redis 6.0 or later")
+			.hasMessageNotContaining("replicate_commands");
+	}
+
+	@Test
+	void translateConnectFailureWhenRedisHasNoUsernamesNamesRequiredVersion() {
+		Throwable failure = new RedisConnectionException("Unable to connect",
+				new RedisCommandExecutionException("ERR wrong number of arguments for 'auth' command"));
+		assertThat(RedisErrors.translateConnectFailure(failure, ""))
+			.hasMessageContaining("requires Redis 6.0 or later");
+	}
+
 	@Test
 	void translateKeepsUnknownError() {
 		String unknown = "ERR Error running script (call to f_" + SCRIPT
