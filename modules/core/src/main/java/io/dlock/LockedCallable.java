@@ -5,7 +5,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * A callback with a result that runs while a lock is held. Unlike
  * {@link java.util.concurrent.Callable}, it declares its exception type, so that a
- * checked exception is propagated to the caller unchanged.
+ * checked exception is propagated to the caller unchanged. That type can be any
+ * {@link Throwable}, so an aspect can pass {@code joinPoint::proceed}.
+ * <p>
+ * Kotlin cannot infer the exception type, so specify it, as in
+ * <code>lock.call&lt;_, Exception&gt; { … }</code>.
  *
  * @param <T> the result type
  * @param <E> the exception type, inferred as {@link RuntimeException} for a lambda that
