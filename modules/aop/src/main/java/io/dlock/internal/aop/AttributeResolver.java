@@ -92,6 +92,7 @@ public final class AttributeResolver {
 	 * @param template the declared key, or the default key if the annotation has none
 	 */
 	public KeyTemplate parseKey(Class<? extends Annotation> annotationType, String template, Method method) {
+		KeyNotationValidator.validatePlaceholders(template, method, this::canResolve);
 		String resolved = resolve("key", template);
 		Assert.state(!resolved.isBlank(),
 				() -> "Key '%s' is blank. Give it a value, or omit it to use the default key".formatted(template));
@@ -176,6 +177,17 @@ public final class AttributeResolver {
 		}
 		catch (IllegalArgumentException ex) {
 			throw new IllegalStateException("%s could not be resolved: %s".formatted(attribute, ex.getMessage()), ex);
+		}
+	}
+
+	/** Whether {@link #resolve} finds all placeholders in a value. */
+	public boolean canResolve(String value) {
+		try {
+			resolve("value", value);
+			return true;
+		}
+		catch (IllegalStateException ex) {
+			return false;
 		}
 	}
 

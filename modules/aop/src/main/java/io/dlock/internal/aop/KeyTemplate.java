@@ -6,12 +6,10 @@ import java.math.BigInteger;
 import java.time.Instant;
 import java.time.temporal.ChronoField;
 import java.time.temporal.TemporalAccessor;
-import java.util.Arrays;
+import java.util.Collection;
 import java.util.Date;
 import java.util.List;
 import java.util.UUID;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 import org.jspecify.annotations.Nullable;
 
@@ -48,20 +46,6 @@ public final class KeyTemplate {
 
 	private static final ParameterNameDiscoverer PARAMETER_NAME_DISCOVERER = new DefaultParameterNameDiscoverer();
 
-	/** A variable with an optional property path, such as {@code #order.id}. */
-	private static final Pattern VARIABLE = Pattern.compile("#([a-zA-Z_]\\w*)(\\.\\w+(\\(\\))?)*");
-
-	private static final Pattern STRING_LITERAL = Pattern.compile("'[^']*'|\"[^\"]*\"");
-
-	private static final Pattern PARAMETER_INDEX = Pattern.compile("[ap]\\d{1,3}");
-
-	/**
-	 * A key in the style of {@code @Cacheable}: it starts with a variable, a quoted
-	 * string or a bean reference, or it refers to the root object or a type.
-	 */
-	private static final Pattern BARE_EXPRESSION = Pattern
-		.compile("^(#[a-zA-Z_]|'.*'|@\\w+\\.[^@]+$)|#root\\.|\\bargs\\[|\\bT\\(.+\\)\\.");
-
 	/** The types whose string representation depends only on their value. */
 	private static final List<Class<?>> SUPPORTED_TYPES = List.of(CharSequence.class, Character.class, Byte.class,
 			Short.class, Integer.class, Long.class, BigInteger.class, Boolean.class, UUID.class, Enum.class,
@@ -94,51 +78,7 @@ public final class KeyTemplate {
 		this.method = method;
 		this.beanFactory = beanFactory;
 		this.typeLocator = new StandardTypeLocator(method.getDeclaringClass().getClassLoader());
-		for (Expression part : this.parts) {
-			validateVariables(template, part);
-		}
-		if (expression instanceof LiteralExpression && BARE_EXPRESSION.matcher(template).find()) {
-			throw notEvaluated(template, "SpEL", "Write a key such as 'orders' or 'order:#{#p0}'");
-		}
-	}
-
-	private void validateVariables(String template, Expression part) {
-		@Nullable String[] parameterNames = PARAMETER_NAME_DISCOVERER.getParameterNames(this.method);
-		boolean literal = part instanceof LiteralExpression;
-		String source = part.getExpressionString();
-		Matcher variable = VARIABLE.matcher(literal ? source : STRING_LITERAL.matcher(source).replaceAll(""));
-		while (variable.find()) {
-			String name = variable.group(1);
-			boolean index = PARAMETER_INDEX.matcher(name).matches()
-					&& Integer.parseInt(name.substring(1)) < this.method.getParameterCount();
-			boolean parameter = index || (parameterNames != null && Arrays.asList(parameterNames).contains(name));
-			if (parameter && literal) {
-				throw notEvaluated(template, "'" + variable.group() + "'",
-						"To evaluate it, write '#{" + variable.group() + "}'");
-			}
-			if (parameter || name.equals("this")) {
-				continue;
-			}
-			if (parameterNames == null) {
-				String remedy = this.method.isBridge()
-						? "The compiler has generated a bridge method for this override. Move the annotation to a"
-								+ " method of another bean that the override calls or, unless the function is suspending,"
-						: "Compile with -parameters (Kotlin: -java-parameters), or";
-				throw new IllegalArgumentException(("Key '%s' refers to '#%s', but parameter names are not available."
-						+ " %s refer to the parameter by index, as in #{#p0}")
-					.formatted(template, name, remedy));
-			}
-			if (!literal) {
-				throw new IllegalArgumentException("Key '%s' refers to '#%s', but the method's parameters are %s"
-					.formatted(template, name, Arrays.toString(parameterNames)));
-			}
-		}
-	}
-
-	private static IllegalArgumentException notEvaluated(String template, String text, String remedy) {
-		return new IllegalArgumentException(("Key '%s' contains %s as literal text, so all calls would share one lock."
-				+ " Unlike in @Cacheable, only #{...} is evaluated, and the rest needs no quotes or '+'. %s")
-			.formatted(template, text, remedy));
+		KeyNotationValidator.validate(template, this.parts, method);
 	}
 
 	/** Returns the key if it contains no expressions, or {@code null} otherwise. */
@@ -198,6 +138,11 @@ public final class KeyTemplate {
 		}
 		if (value instanceof Enum<?> constant) {
 			return constant.name();
+		}
+		if (value instanceof Collection<?>) {
+			throw new IllegalArgumentException(
+					"Unsupported type %s in lock key. To lock each of its elements, use LockRegistry.acquireAll"
+						.formatted(value.getClass().getTypeName()));
 		}
 		boolean kotlinUuid = value.getClass().getName().equals("kotlin.uuid.Uuid");
 		if (!kotlinUuid && SUPPORTED_TYPES.stream().noneMatch((type) -> type.isInstance(value))) {

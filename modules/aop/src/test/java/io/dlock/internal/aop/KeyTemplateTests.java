@@ -77,17 +77,24 @@ class KeyTemplateTests {
 
 	/** Their strings depend on identity, iteration order, time zone or scale. */
 	@ParameterizedTest
-	@ValueSource(strings = { "#{#a0}", "#{'order:' + #a0}", "#{#a0 + '.pdf'}", "#{{#a0}}" })
+	@ValueSource(strings = { "#{#a0}", "#{'order:' + #a0}", "#{#a0 + '.pdf'}" })
 	void evaluateWhenTypeHasNoStableStringThrowsException(String key) {
-		for (Object value : List.of(new Object(), new StringHolder("42"), new Order("42"), Set.of("a", "b"),
-				Optional.of("a"), new byte[] { 42 }, new java.sql.Date(0), new BigDecimal("1.0"), 1.0)) {
+		for (Object value : List.of(new Object(), new StringHolder("42"), new Order("42"), Optional.of("a"),
+				new byte[] { 42 }, new java.sql.Date(0), new BigDecimal("1.0"), 1.0)) {
 			assertThatIllegalArgumentException().isThrownBy(() -> evaluate(key, value))
 				.withMessageEndingWith("Use one of its properties, as in #{#order.id}");
 		}
 	}
 
 	@ParameterizedTest
-	@ValueSource(strings = { "#order.id", "order.id", "@nowhere.id", "#name" })
+	@ValueSource(strings = { "#{#a0}", "#{'order:' + #a0}", "#{{#a0}}" })
+	void evaluateWhenValueIsCollectionSuggestsAcquireAll(String key) {
+		assertThatIllegalArgumentException().isThrownBy(() -> evaluate(key, Set.of("a", "b")))
+			.withMessageEndingWith("use LockRegistry.acquireAll");
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "#order.id", "@nowhere.id", "#name" })
 	void evaluateWhenExpressionHasNoValueThrowsException(String expression) {
 		assertThatIllegalArgumentException()
 			.isThrownBy(() -> evaluate("job-#{%s}".formatted(expression), new Order(null)))
@@ -102,6 +109,11 @@ class KeyTemplateTests {
 			order:#p0           | write '#{#p0}'
 			'#a0.id'            | write '#{#a0.id}'
 			{#p1, #p2}          | write '#{#p1}'
+			order:{name}        | write '#{#name}'
+			order:{{ name }}    | write '#{#name}'
+			{shop}:{order.id}   | write '#{#order.id}'
+			order:{p1}          | write '#{#p1}'
+			order:{0}           | write '#{#p0}'
 			""")
 	void createWhenParameterIsOutsideExpressionThrowsException(String key, String correction) {
 		assertThatIllegalArgumentException().isThrownBy(() -> evaluate(key))
@@ -116,6 +128,42 @@ class KeyTemplateTests {
 	void createWhenKeyIsWrittenAsForCacheableThrowsException(String key) {
 		assertThatIllegalArgumentException().isThrownBy(() -> evaluate(key))
 			.withMessageContainingAll("Key '" + key + "'", "literal text", "@Cacheable", "#{#");
+	}
+
+	@ParameterizedTest
+	@CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
+			order:#{name}                   | "#{#name}"
+			order:#{ order.id }             | "#{#order.id}"
+			order:#{#name}-#{list[0]}       | "#{#list[0]}"
+			order:#{name.substring(0, 2)}   | "#{#name.substring(0, 2)}"
+			order:#{'name:' + name}         | "#{'name:' + #name}"
+			order:#{#name ?: order?.id}     | "#{#name ?: #order?.id}"
+			""")
+	void createWhenNameInExpressionHasNoPrefixThrowsException(String key, String correction) {
+		assertThatIllegalArgumentException().isThrownBy(() -> evaluate(key))
+			.withMessageContainingAll("Key '" + key + "'", "'" + correction + "' for a parameter");
+	}
+
+	@Test
+	void createWhenBeanNameHasNoPrefixThrowsException() {
+		assertThatIllegalArgumentException().isThrownBy(() -> evaluate("order:#{region.id}"))
+			.withMessageEndingWith("'#{@region.id}' for a bean");
+	}
+
+	@ParameterizedTest
+	@CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
+			{order}:#{#order.id}            | {order}:42
+			{order}:#{#p0.id}               | {order}:42
+			{#{#order.id}}:items            | {42}:items
+			{shop}:orders                   | {shop}:orders
+			{7}:orders                      | {7}:orders
+			order:#{true}                   | order:true
+			order:#{{#order}.![id][0]}      | order:42
+			order:#{{#order}.^[id > ''].id} | order:42
+			order:#{{name: 'a'}[name]}      | order:a
+			""")
+	void keyMayContainHashTagsAndNamesThatNeedNoPrefix(String key, String expected) {
+		assertThat(evaluate(key, new Order("42"))).isEqualTo(expected);
 	}
 
 	/** SpEL would evaluate this key to "order:null" for every call. */
