@@ -22,9 +22,10 @@ import org.springframework.core.annotation.AliasFor;
  * <p>
  * Each scheduled execution runs on one instance, even for very short jobs and regardless
  * of clock skew, because an instance claims the scheduled time together with the lock.
- * All instances must use the same time zone. A fixed rate or delay applies cluster-wide.
- * A failed execution is retried only if {@link #maxRetries()} is set, and an execution
- * that is due while the store is unavailable is delayed.
+ * All instances must use the same schedule and time zone, so a cron expression with a
+ * <code>${random.…}</code> placeholder causes startup to fail. A fixed rate or delay
+ * applies cluster-wide. A failed execution is retried only if {@link #maxRetries()} is
+ * set, and an execution that is due while the store is unavailable is delayed.
  * {@link io.dlock.context.CurrentJob} provides the scheduled time and the attempt.
  * <p>
  * Annotate the task itself: the {@code @Scheduled} method, or the {@code run()} method of

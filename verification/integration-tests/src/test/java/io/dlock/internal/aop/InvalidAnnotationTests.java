@@ -6,6 +6,7 @@ import java.lang.reflect.Method;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Properties;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
@@ -41,10 +42,13 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 import org.springframework.beans.factory.BeanCreationException;
+import org.springframework.boot.env.RandomValuePropertySource;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.support.PropertySourcesPlaceholderConfigurer;
 import org.springframework.context.support.StaticApplicationContext;
 import org.springframework.core.ResolvableType;
 import org.springframework.data.domain.Page;
@@ -59,6 +63,7 @@ import org.springframework.web.servlet.mvc.method.annotation.StreamingResponseBo
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 
 /**
  * Tests for {@link LockedMethodValidator} and the {@link LockAnnotationParser}s, which
@@ -98,6 +103,40 @@ class InvalidAnnotationTests {
 	@ValueSource(classes = { RetriedClass.class, RetriedSuperclass.class })
 	void startupWhenJobWithRetriesIsInRetryableClassFails(Class<?> type) {
 		assertRejected(type, RETRYABLE);
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "0 ${random.int[0,2]} 2 * * *", "0 ${minute} 2 * * *", "0 ${unset:${minute}} 2 * * *",
+			"0 #{${random.int(1000)} % 60} 2 * * *" })
+	void startupWhenCronIsRandomFails(String cron) {
+		assertRejected(ConfiguredCron.class, "'${cron}' depends on a random value", "cron=" + cron, "minute=${jitter}",
+				"jitter=${random.int(60)}");
+	}
+
+	@Test
+	void startupWhenCronOfPlaceholderConfigurerIsRandomFails() {
+		assertRejected(CronFromConfigurer.class, "'${cron}' depends on a random value");
+	}
+
+	/** An unresolved cron expression is harmless while scheduling is disabled. */
+	@ParameterizedTest
+	@ValueSource(strings = { "cron=0 0 2 * * *", "cron=0 ${minute:${random.int(60)}} 2 * * *", "cron=-", "other=" })
+	void startupWhenCronIsNotRandomSucceeds(String property) {
+		assertThatNoException().isThrownBy(() -> start(ConfiguredCron.class, property, "minute=7").close());
+	}
+
+	@Test
+	void startupWhenPlaceholderInKeyNamesParameterFails() {
+		assertRejected(PlaceholderKey.class, "write '#{#user}'");
+		// On most systems, the environment variable USER defines this property.
+		assertRejected(PlaceholderKey.class, "write '#{#user}'", "user=root");
+		assertRejected(PlaceholderPrefix.class, "write '#{#account.prefix}'");
+	}
+
+	@Test
+	void startupWhenPropertyInKeyResemblesParameterSucceeds() {
+		assertThatNoException()
+			.isThrownBy(() -> start(PlaceholderPrefix.class, "account.prefix=a", "region=eu").close());
 	}
 
 	@Test
@@ -197,9 +236,49 @@ class InvalidAnnotationTests {
 		context.registerBean(LockAnnotationBeanPostProcessor.class, () -> new LockAnnotationBeanPostProcessor(context,
 				source, Assertions::fail, () -> ObservationRegistry.NOOP, ReactorAdvice::new, jobs));
 		context.registerBean(type);
+		RandomValuePropertySource.addToEnvironment(context.getEnvironment());
 		TestPropertyValues.of(properties).applyTo(context);
 		context.refresh();
 		return context;
+	}
+
+	static class ConfiguredCron {
+
+		@SingletonJob
+		@Scheduled(fixedDelayString = "${random.int[1000,2000]}", initialDelayString = "${random.int(1000)}")
+		@Scheduled(cron = "${cron}")
+		void job() {
+		}
+
+	}
+
+	static class CronFromConfigurer extends ConfiguredCron {
+
+		@Bean
+		static PropertySourcesPlaceholderConfigurer configurer() {
+			Properties properties = new Properties();
+			properties.setProperty("cron", "0 ${random.int(60)} 2 * * *");
+			PropertySourcesPlaceholderConfigurer configurer = new PropertySourcesPlaceholderConfigurer();
+			configurer.setProperties(properties);
+			return configurer;
+		}
+
+	}
+
+	static class PlaceholderKey {
+
+		@WithLock("account:${user}")
+		void close(String user) {
+		}
+
+	}
+
+	static class PlaceholderPrefix {
+
+		@WithLock({ "${account.prefix}:all", "${region}:#{#account}" })
+		void close(String account, String region) {
+		}
+
 	}
 
 	@Reason("cannot intercept a private method")

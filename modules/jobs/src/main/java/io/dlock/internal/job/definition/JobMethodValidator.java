@@ -3,11 +3,13 @@ package io.dlock.internal.job.definition;
 import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Method;
 import java.util.List;
+import java.util.stream.Stream;
 
 import io.dlock.Lease;
 import io.dlock.LeaseGroup;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
+import io.dlock.internal.aop.AttributeResolver;
 import io.dlock.internal.aop.InvalidLockAnnotationException;
 import io.dlock.internal.aop.LockedMethodValidator;
 import io.dlock.internal.aop.ReactiveMethods;
@@ -30,6 +32,9 @@ final class JobMethodValidator {
 	private static final List<String> RETRYABLE_ANNOTATIONS = List
 		.of("org.springframework.resilience.annotation.Retryable", "org.springframework.retry.annotation.Retryable");
 
+	/** Even a random value with two outcomes escapes only once in a billion startups. */
+	private static final int CRON_SAMPLES = 31;
+
 	private JobMethodValidator() {
 	}
 
@@ -43,6 +48,28 @@ final class JobMethodValidator {
 		validateSkippable(method, beanClass);
 		validateNoLeaseParameter(method);
 		validateNotRetryable(method, beanClass, policy);
+	}
+
+	/**
+	 * Rejects a cron expression that changes when it is resolved again, which finds a
+	 * {@code random.*} placeholder behind any number of other properties. A random rate
+	 * or delay is harmless, because it is measured from the latest execution on any
+	 * instance.
+	 */
+	static void validateCronIsNotRandom(Method method, AttributeResolver resolver) {
+		for (Scheduled scheduled : AnnotatedElementUtils.getMergedRepeatableAnnotations(method, Scheduled.class)) {
+			String cron = scheduled.cron();
+			// Spring reports an unresolved placeholder, provided that scheduling is
+			// enabled.
+			if (resolver.canResolve(cron)) {
+				Stream<String> samples = Stream.generate(() -> resolver.resolve("cron", cron)).limit(CRON_SAMPLES);
+				Assert.state(samples.distinct().count() == 1,
+						() -> ("The cron expression '%s' depends on a random value, so every instance would run the job,"
+								+ " each at a different time. Use a fixed value. Jitter is unnecessary, because only one"
+								+ " instance runs each execution")
+							.formatted(cron));
+			}
+		}
 	}
 
 	private static void validateSkippable(Method method, Class<?> beanClass) {
