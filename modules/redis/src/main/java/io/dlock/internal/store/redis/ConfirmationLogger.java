@@ -34,9 +34,8 @@ final class ConfirmationLogger {
 
 	void onNotAcknowledged(MasterConfiguration master, Duration timeout) {
 		if (this.missingReplicaLogged.compareAndSet(false, true)) {
-			logger.warn(
-					"No replica of the master at {} acknowledged a write within {} ms. Until a replica is in sync, "
-							+ "the sentinels confirm each lock, which adds about 10 ms to an acquisition",
+			logger.warn("No replica of the master at {} acknowledged a write within {} ms. Until a replica is in sync, "
+					+ "each lock has to be confirmed by the sentinels, which adds about 10 ms to an acquisition",
 					master.address(), timeout.toMillis());
 		}
 	}

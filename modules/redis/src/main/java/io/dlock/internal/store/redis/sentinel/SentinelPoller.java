@@ -42,6 +42,11 @@ final class SentinelPoller {
 	 */
 	private static final Duration EPOCH_REFRESH_INTERVAL = Duration.ofMillis(500);
 
+	/**
+	 * Counts from the start of an attempt, so that a timeout is retried immediately.
+	 * After a partition of 4.5 s, a holder may have only 1.2 s left to find the new
+	 * master.
+	 */
 	private static final Duration RETRY_DELAY = Duration.ofMillis(250);
 
 	/** Caps the backoff for rejected credentials. The server may count failed logins. */
@@ -120,12 +125,14 @@ final class SentinelPoller {
 		long delayMillis = RETRY_DELAY.toMillis();
 		try {
 			while (!this.stopped) {
+				long startedAt = System.nanoTime();
 				Throwable failure = pollUntilFailure();
 				this.onFailure.accept(failure);
 				delayMillis = RedisErrors.isAccessDenied(failure)
 						? Math.min(2 * delayMillis, MAX_RETRY_DELAY.toMillis()) : RETRY_DELAY.toMillis();
 				if (!this.stopped) {
-					Thread.sleep(delayMillis);
+					long elapsedMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startedAt);
+					Thread.sleep(Math.max(0, delayMillis - elapsedMillis));
 				}
 			}
 		}
