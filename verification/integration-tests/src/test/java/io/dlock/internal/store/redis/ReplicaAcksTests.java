@@ -141,7 +141,7 @@ class ReplicaAcksTests {
 		assertThat(connections).as("three for each instance").hasSize(6);
 		await().during(Duration.ofSeconds(4))
 			.atMost(Duration.ofSeconds(20))
-			.until(() -> dlockConnections().equals(connections));
+			.untilAsserted(() -> assertThat(dlockConnections()).isEqualTo(connections));
 	}
 
 	private List<String> dlockConnections() {
@@ -149,6 +149,7 @@ class ReplicaAcksTests {
 			.lines()
 			.filter((client) -> !client.contains("flags=S") && !client.contains("cmd=client"))
 			.map((client) -> client.substring(0, client.indexOf(' ')))
+			.sorted()
 			.toList();
 	}
 
