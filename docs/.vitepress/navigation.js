@@ -7,6 +7,7 @@ const SECTIONS = {
   Use: ['jobs', 'recipes', 'locks', 'semaphores', 'listeners', 'leader-election', 'reactive', 'events', 'testing'],
   Operate: [
     'operations/redis',
+    'operations/sentinel',
     'operations/database',
     'operations/environments',
     'operations/kubernetes',

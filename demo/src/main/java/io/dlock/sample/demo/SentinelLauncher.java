@@ -8,7 +8,8 @@ import java.util.List;
 
 /**
  * Starts a master, two replicas and three sentinels as local processes, with the settings
- * that {@code docs/operations/redis.md} recommends. They stop when the JVM exits.
+ * that {@code docs/operations/redis.md} and {@code sentinel.md} recommend. They stop when
+ * the JVM exits.
  */
 final class SentinelLauncher {
 

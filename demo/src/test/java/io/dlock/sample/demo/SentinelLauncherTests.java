@@ -15,8 +15,9 @@ class SentinelLauncherTests {
 
 	@Test
 	void documentationRecommendsSameSettings() throws IOException {
-		assertThat(Files.readAllLines(Path.of("../docs/operations/redis.md")))
-			.containsAll(SentinelLauncher.SERVER_SETTINGS.lines().toList())
+		String guides = Files.readString(Path.of("../docs/operations/redis.md"))
+				+ Files.readString(Path.of("../docs/operations/sentinel.md"));
+		assertThat(guides.lines()).containsAll(SentinelLauncher.SERVER_SETTINGS.lines().toList())
 			.containsAll(SentinelLauncher.sentinelSettings(6379).lines().toList());
 	}
 

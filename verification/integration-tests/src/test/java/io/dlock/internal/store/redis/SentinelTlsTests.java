@@ -23,7 +23,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 /**
- * Tests failovers with the TLS configuration from {@code redis.md}, and a certificate
+ * Tests failovers with the TLS configuration from {@code sentinel.md}, and a certificate
  * that contains no IP address. Only the test itself uses the servers' plaintext ports.
  */
 @Tag("slow")
