@@ -6,6 +6,7 @@ const SECTIONS = {
   Learn: ['getting-started', 'concepts', 'guarantees', 'limitations'],
   Use: ['jobs', 'recipes', 'locks', 'semaphores', 'listeners', 'leader-election', 'reactive', 'events', 'testing'],
   Operate: [
+    'operations/checklist',
     'operations/redis',
     'operations/sentinel',
     'operations/database',
