@@ -22,6 +22,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RedisErrors {
 
+	/**
+	 * The errors of unsupported versions. In Redis 2, EXISTS takes only one key. Up to
+	 * Redis 4, a script cannot write after TIME. Up to Redis 5, SET has no KEEPTTL
+	 * option, and AUTH accepts no username.
+	 */
+	private static final String OLD_VERSION = "Wrong number of args calling Redis command From Lua"
+			+ "|after non deterministic commands|Error running script.*ERR syntax error|arguments for 'auth'";
+
 	/** The first remedy that matches an error applies. */
 	private static final List<Remedy> REMEDIES = List.of(
 			Remedy.always("WRONGPASS|NOAUTH",
@@ -42,12 +50,7 @@ public final class RedisErrors {
 			Remedy.forSetup("unknown command .CLUSTER", "the server is a sentinel. Set dlock.sentinel.nodes"),
 			Remedy.forSetup("unknown command .EVALSHA",
 					"the server is a sentinel or does not permit Lua scripts. For sentinels, set dlock.sentinel.nodes"),
-			// Before Redis 5, a script cannot write after TIME. Before Redis 6, SET has
-			// no
-			// KEEPTTL option, and AUTH accepts no username.
-			Remedy.always(
-					"after non deterministic commands|Error running script.*ERR syntax error|arguments for 'auth'",
-					"dlock requires Redis 6.0 or later. Upgrade the server"),
+			Remedy.always(OLD_VERSION, "dlock requires Redis 6.0 or later. Upgrade the server"),
 			Remedy.always("bad lua script", "set script_check_enable to 0 in the parameters of the managed service"),
 			Remedy.forSetup("unknown command .SENTINEL|cluster support disabled",
 					"the server is neither a sentinel nor a cluster node. Set dlock.host"),

@@ -112,9 +112,10 @@ class RedisErrorsTests {
 					"LettuceClientConfigurationBuilderCustomizer");
 	}
 
-	/** Redis 4 fails on every acquisition, and Redis 5 only on a force-release. */
+	/** Redis 2 to 4 fail on every acquisition, and Redis 5 on a force-release. */
 	@ParameterizedTest
-	@ValueSource(strings = { "@user_script: 16: Write commands not allowed after non deterministic commands",
+	@ValueSource(strings = { "@user_script: 16: Wrong number of args calling Redis command From Lua script",
+			"@user_script: 16: Write commands not allowed after non deterministic commands",
 			"@user_script: 16: Write commands not allowed after non deterministic commands. Call"
 					+ " redis.replicate_commands() at the start of your script in order to switch to single commands"
 					+ " replication mode. ",
