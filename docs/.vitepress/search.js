@@ -3,6 +3,15 @@ export const search = {
   options: {
     detailedView: true,
     // The pages for contributors would outrank the guides, and the landing page only repeats them.
-    _render: (source, env, markdown) => (/^(internals\/|index\.md)/.test(env.relativePath) ? '' : markdown.render(source, env))
+    _render: (source, env, markdown) => (/^(internals\/|index\.md)/.test(env.relativePath) ? '' : markdown.render(source, env)),
+    miniSearch: {
+      options: {
+        // Indexes a property such as dlock.wait-timeout as a whole, in addition to its words. VitePress copies this
+        // function's source to the browser, so it cannot use anything else in this file.
+        tokenize: (text) => [...(text.match(/[\p{L}\p{N}]+/gu) ?? []), ...(text.match(/\w+(\.[\w-]+)+/g) ?? [])]
+      },
+      // Tolerates one typo in ten letters. The default of two finds unrelated words, such as "selection" for "reflection".
+      searchOptions: { fuzzy: 0.1 }
+    }
   }
 }
