@@ -81,10 +81,15 @@ public enum Library {
 	}
 
 	static ConfigurableApplicationContext startDlock(int port) {
+		return startDlock(Map.of("dlock.host", HOST, "dlock.port", port));
+	}
+
+	static ConfigurableApplicationContext startDlock(Map<String, Object> properties) {
 		return new SpringApplicationBuilder(Application.class).web(WebApplicationType.NONE)
+			.properties(properties)
 			.run("--spring.main.banner-mode=off", "--dlock.store=redis",
 					"--spring.autoconfigure.exclude=" + DataSourceAutoConfiguration.class.getName(),
-					"--dlock.host=" + HOST, "--dlock.port=" + port, "--dlock.ttl=" + TTL.toMillis() + "ms");
+					"--dlock.ttl=" + TTL.toMillis() + "ms");
 	}
 
 	private static LockClient redisson(int port, boolean fair) {

@@ -28,9 +28,18 @@ final class NetworkDelay implements AutoCloseable {
 	private final Duration oneWay;
 
 	NetworkDelay(int serverPort, int roundTripMicros) throws IOException {
-		this.oneWay = calibrate(Duration.of(roundTripMicros, ChronoUnit.MICROS));
+		this(serverPort, calibrate(Duration.of(roundTripMicros, ChronoUnit.MICROS)));
+	}
+
+	private NetworkDelay(int serverPort, Duration oneWay) {
+		this.oneWay = oneWay;
 		this.proxy = TcpProxy.to(serverPort);
 		setEnabled(true);
+	}
+
+	/** Adds the same delay to another server, without calibrating it again. */
+	NetworkDelay copyFor(int serverPort) {
+		return new NetworkDelay(serverPort, this.oneWay);
 	}
 
 	/** Returns the port to which clients connect instead of the server's. */

@@ -36,17 +36,18 @@ public final class RedisCapacity {
 	}
 
 	private static void measureIdleInstances(RedisServer redis) throws Exception {
-		Usage without = Usage.measure(redis);
+		ServerUsage without = ServerUsage.measure(redis, MEASUREMENT);
+		double bytesWithout = redis.info("used_memory");
 		List<LockClient> instances = new ArrayList<>();
 		try {
 			while (instances.size() < IDLE_INSTANCES) {
 				instances.add(Library.DLOCK.connect(redis.port()));
 			}
 			TimeUnit.SECONDS.sleep(5); // Instances connect in the background.
-			Usage with = Usage.measure(redis);
+			ServerUsage with = ServerUsage.measure(redis, MEASUREMENT);
 			System.out.printf("Idle instance: %.1f connections, %.0f kB, %.2f commands per second, %.3f millicores%n",
 					(with.connections() - without.connections()) / IDLE_INSTANCES,
-					(with.bytes() - without.bytes()) / IDLE_INSTANCES / 1000,
+					(redis.info("used_memory") - bytesWithout) / IDLE_INSTANCES / 1000,
 					(with.commandsPerSecond() - without.commandsPerSecond()) / IDLE_INSTANCES,
 					(with.cores() - without.cores()) / IDLE_INSTANCES * 1000);
 		}
@@ -70,21 +71,6 @@ public final class RedisCapacity {
 	private static void print(String title, Result result) {
 		System.out.printf("%s: %,.0f cycles per second, %.0f us of Redis CPU each, or %,.0f cycles per core%n", title,
 				result.cyclesPerSecond(), result.redisMicrosPerCycle(), 1e6 / result.redisMicrosPerCycle());
-	}
-
-	/** The server's load. Commands include those that scripts run. */
-	private record Usage(double connections, double bytes, double commandsPerSecond, double cores) {
-
-		static Usage measure(RedisServer redis) throws Exception {
-			double commands = redis.info("total_commands_processed");
-			double cpu = redis.cpuSeconds();
-			long seconds = MEASUREMENT.toSeconds();
-			TimeUnit.SECONDS.sleep(seconds);
-			return new Usage(redis.info("connected_clients"), redis.info("used_memory"),
-					(redis.info("total_commands_processed") - commands) / seconds,
-					(redis.cpuSeconds() - cpu) / seconds);
-		}
-
 	}
 
 }

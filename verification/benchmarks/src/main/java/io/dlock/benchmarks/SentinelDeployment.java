@@ -1,0 +1,122 @@
+package io.dlock.benchmarks;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+
+import io.dlock.LockRegistry;
+import org.redisson.Redisson;
+import org.redisson.api.RedissonClient;
+import org.redisson.config.Config;
+
+import org.springframework.context.ConfigurableApplicationContext;
+
+/**
+ * A master with two replicas and three sentinels. The network delay applies between the
+ * clients and the master, between the clients and the sentinels, and to replication.
+ */
+final class SentinelDeployment implements AutoCloseable {
+
+	private static final String MASTER_NAME = "mymaster";
+
+	private static final int REPLICAS = 2;
+
+	private static final int SENTINELS = 3;
+
+	private final RedisServer master;
+
+	private final List<RedisServer> replicas = new ArrayList<>();
+
+	private final List<RedisServer> sentinels = new ArrayList<>();
+
+	/**
+	 * Starts the servers, and waits until they know of each other.
+	 * @param delayMicros the time to add to each round trip, or 0 to connect directly
+	 * @param options further command-line arguments of the master
+	 */
+	SentinelDeployment(int delayMicros, String... options) throws Exception {
+		this.master = new RedisServer(delayMicros, options);
+		this.master.execute("CONFIG", "SET", "repl-diskless-sync-delay", "0");
+		while (this.replicas.size() < REPLICAS) {
+			RedisServer replica = new RedisServer(0, "--replicaof", "127.0.0.1", Integer.toString(this.master.port()));
+			this.replicas.add(replica);
+			await("a replica to synchronize", () -> replica.execute("INFO").contains("master_link_status:up"));
+		}
+		while (this.sentinels.size() < SENTINELS) {
+			this.sentinels.add(this.master.startSentinel(MASTER_NAME));
+		}
+		for (RedisServer sentinel : this.sentinels) {
+			await("a sentinel to discover the other servers",
+					() -> sentinel.execute("INFO").contains("slaves=" + REPLICAS + ",sentinels=" + SENTINELS));
+		}
+	}
+
+	private static void await(String description, Callable<Boolean> condition) throws Exception {
+		long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
+		while (!condition.call()) {
+			if (System.nanoTime() - deadline > 0) {
+				throw new IllegalStateException("Timed out waiting for " + description);
+			}
+			TimeUnit.MILLISECONDS.sleep(100);
+		}
+	}
+
+	RedisServer master() {
+		return this.master;
+	}
+
+	RedisServer firstSentinel() {
+		return this.sentinels.get(0);
+	}
+
+	LockClient connectDlock() {
+		return connectDlock(Map.of());
+	}
+
+	LockClient connectDlockWithoutConfirmation() {
+		return connectDlock(Map.of("dlock.replicas.min-acks", 0));
+	}
+
+	private LockClient connectDlock(Map<String, Object> settings) {
+		Map<String, Object> properties = new HashMap<>(settings);
+		properties.put("dlock.sentinel.master", MASTER_NAME);
+		properties.put("dlock.sentinel.nodes", String.join(",", sentinelAddresses()));
+		ConfigurableApplicationContext context = Library.startDlock(properties);
+		return new LockClient(context.getBean(LockRegistry.class)::obtain, context::close);
+	}
+
+	LockClient connectRedisson() {
+		Config config = new Config();
+		config.setLockWatchdogTimeout(Library.TTL.toMillis());
+		config.useSentinelServers()
+			.setMasterName(MASTER_NAME)
+			.setSentinelAddresses(sentinelAddresses().stream().map((address) -> "redis://" + address).toList());
+		RedissonClient client = Redisson.create(config);
+		return new LockClient(client::getLock, client::shutdown);
+	}
+
+	private List<String> sentinelAddresses() {
+		return this.sentinels.stream().map((sentinel) -> "127.0.0.1:" + sentinel.port()).toList();
+	}
+
+	/** Turns the network delay on or off. A warm-up is more effective without it. */
+	void setDelayEnabled(boolean enabled) {
+		this.master.setDelayEnabled(enabled);
+		this.sentinels.forEach((sentinel) -> sentinel.setDelayEnabled(enabled));
+	}
+
+	void killReplicas() {
+		this.replicas.forEach(RedisServer::close);
+	}
+
+	@Override
+	public void close() {
+		this.sentinels.forEach(RedisServer::close);
+		killReplicas();
+		this.master.close();
+	}
+
+}
