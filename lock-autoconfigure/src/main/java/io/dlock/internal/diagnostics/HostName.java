@@ -33,7 +33,7 @@ public final class HostName {
 
 	private static final Duration LOOKUP_TIMEOUT = Duration.ofSeconds(1);
 
-	/** The name is only a label, so it is safe for instances to share this one. */
+	/** The name is only a label, so instances can safely share this value. */
 	private static final String FALLBACK = "localhost";
 
 	private static final Supplier<String> name = SingletonSupplier
@@ -67,7 +67,7 @@ public final class HostName {
 		}
 	}
 
-	/** A lookup cannot be interrupted, so a slow one is left to end on its own. */
+	/** A lookup cannot be interrupted, so a slow one continues in the background. */
 	private static String callWithTimeout(Callable<String> lookup) {
 		FutureTask<String> task = new FutureTask<>(lookup);
 		Thread thread = new Thread(task, "dlock-host-name");

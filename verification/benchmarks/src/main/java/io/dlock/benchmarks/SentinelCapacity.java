@@ -82,7 +82,7 @@ public final class SentinelCapacity {
 		}
 	}
 
-	/** The clients alternate, so background load affects both alike. */
+	/** The clients alternate, so background load affects both equally. */
 	private static void compare(String title, RequestLoad load, LockClient confirmed, LockClient unconfirmed,
 			Duration interval) throws Exception {
 		List<Result> with = new ArrayList<>();

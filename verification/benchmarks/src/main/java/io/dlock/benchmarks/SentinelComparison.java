@@ -20,7 +20,7 @@ import io.dlock.testing.RespClient;
 /**
  * Compares dlock, with and without confirmation, and Redisson on a
  * {@link SentinelDeployment}, and prints a table. Each round takes one sample of every
- * measurement, so background load affects all of them alike.
+ * measurement, so background load affects all of them equally.
  */
 public final class SentinelComparison implements AutoCloseable {
 

@@ -21,8 +21,8 @@ import org.springframework.expression.spel.standard.SpelExpression;
 
 /**
  * Rejects a {@link KeyTemplate} that refers to a parameter in the notation of another
- * library, or to one that does not exist. Such a key would give all calls the same lock,
- * or fail in every call.
+ * library, or to a parameter that does not exist. Such a key would give all calls the
+ * same lock, or fail in every call.
  */
 final class KeyNotationValidator {
 
@@ -134,7 +134,7 @@ final class KeyNotationValidator {
 					.formatted(template, name.getName(), before + "#" + after, before + "@" + after));
 	}
 
-	/** Finds a name that SpEL would look up in the root object, which a key lacks. */
+	/** Finds a name that SpEL would look up in the root object, which is not set. */
 	private static @Nullable PropertyOrFieldReference findRootProperty(SpelNode node) {
 		if (node instanceof PropertyOrFieldReference property) {
 			return property;
@@ -157,8 +157,9 @@ final class KeyNotationValidator {
 
 	/**
 	 * Rejects the notations of {@code @Cacheable}, URI templates and
-	 * {@code MessageFormat}. Braces are a Redis hash tag if they do not name a parameter,
-	 * or if the key also has an expression, as in <code>{order}:#{#order.id}</code>.
+	 * {@code MessageFormat}. Braces are treated as a Redis hash tag if they do not name a
+	 * parameter, or if the key also has an expression, as in
+	 * <code>{order}:#{#order.id}</code>.
 	 */
 	private static void validateConstant(String template, Method method) {
 		if (BARE_EXPRESSION.matcher(template).find()) {

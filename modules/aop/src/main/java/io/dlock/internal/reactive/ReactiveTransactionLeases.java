@@ -170,8 +170,8 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 	/**
 	 * Covers the cleanup of a transaction that Spring has neither committed nor rolled
 	 * back. The cleanup waits for any running statement and then restores auto-commit,
-	 * which commits the writes. It has no callback, so each lock is kept for as long as
-	 * after a crash.
+	 * which commits the writes. There is no callback for that commit, so each lock stays
+	 * held for one TTL, as it would after a crash.
 	 */
 	private void releaseAfterTtl() {
 		// The actions refer to this object, whose garbage collection would end the wait.

@@ -32,7 +32,8 @@ import org.slf4j.LoggerFactory;
  * <p>
  * The probe is derived from the key that failed first, so that it reaches the same shard.
  * The server may never accept that key, for example because of an ACL. Once no command
- * has failed for a TTL, the probe therefore switches to a key of this instance.
+ * has failed for a TTL, the probe therefore switches to a key that is derived from the
+ * instance ID.
  */
 final class OutageTracker {
 
@@ -53,7 +54,7 @@ final class OutageTracker {
 
 	private static final int MAX_LOGGED_REASONS = 10;
 
-	/** Enough to find a key on a given master in a cluster of 1,000. */
+	/** Enough to find a key on a given master in a cluster of 1,000 masters. */
 	private static final int MAX_KEY_CANDIDATES = 10_000;
 
 	/**
@@ -173,8 +174,8 @@ final class OutageTracker {
 
 	/**
 	 * Returns the ID for the next attempt. All attempts for one key share an ID.
-	 * Otherwise a grant that replicas did not confirm would make the next attempt respond
-	 * "held", and end the outage.
+	 * Otherwise a grant that replicas did not confirm would make the store report the
+	 * lock as held on the next attempt, which would end the outage.
 	 */
 	private GrantId nextProbeId(Outage outage, GrantId current, long now) {
 		boolean quiet = now - outage.lastFailureAt >= this.settings.ttl().toNanos();

@@ -14,8 +14,8 @@ public final class StoredText {
 	}
 
 	/**
-	 * Returns whether text is usable as the key of a lock. In Redis, the key is the hash
-	 * tag of the lock's data, which a leading closing brace would leave empty.
+	 * Returns whether a string is a valid lock key. In Redis, the key is the hash tag of
+	 * the lock's data, which a leading closing brace would leave empty.
 	 */
 	public static boolean isValidKey(String key) {
 		return !key.isEmpty() && key.charAt(0) != '}' && isValid(key);

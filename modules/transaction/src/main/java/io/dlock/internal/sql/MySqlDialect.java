@@ -145,8 +145,8 @@ final class MySqlDialect implements StoreDialect {
 			return null;
 		}
 		// Skipping locked rows requires a join, for which MariaDB creates a temporary
-		// table on disk. The query timeout is repeated because this SET STATEMENT
-		// replaces that of MariaDB's driver.
+		// table on disk. The query timeout is set again because this SET STATEMENT
+		// replaces the one from MariaDB's driver.
 		return "SET STATEMENT innodb_lock_wait_timeout = 0, max_statement_time = " + TIMEOUT_SECONDS + " FOR UPDATE "
 				+ table + " FORCE INDEX (PRIMARY) SET %s WHERE %s";
 	}

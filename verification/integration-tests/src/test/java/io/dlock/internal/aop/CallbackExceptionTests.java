@@ -28,7 +28,8 @@ import static org.junit.jupiter.api.Named.named;
 
 /**
  * Tests that locked work can throw any {@link Throwable}, as the {@code proceed()} of an
- * application's own aspect does. Some of these tests fail by not compiling.
+ * application's own aspect does. For some of these tests, a regression causes a
+ * compilation error.
  */
 class CallbackExceptionTests {
 

@@ -53,7 +53,7 @@ final class JdbcConnector {
 
 	private Duration backoff = MIN_BACKOFF;
 
-	/** How much longer than three command timeouts the next attempt waits for a login. */
+	/** Added to three command timeouts to give the login timeout of the next attempt. */
 	private Duration gracePeriod = MIN_BACKOFF;
 
 	/**
@@ -69,7 +69,8 @@ final class JdbcConnector {
 	/**
 	 * Opens a connection for a session that has none. A login that times out may be slow,
 	 * or its host may be gone. It therefore continues alongside the following attempts,
-	 * and the first login that the server accepts or rejects decides the current attempt.
+	 * and the first login that the server accepts or rejects determines the outcome of
+	 * the current attempt.
 	 */
 	VerifiedConnection connect() throws SQLException {
 		this.currentAttempt = new CompletableFuture<>();
@@ -127,7 +128,7 @@ final class JdbcConnector {
 	}
 
 	/**
-	 * Logs in on a separate thread, which is left behind if the login hangs. Not every
+	 * Logs in on a separate thread, which keeps running if the login hangs. Not every
 	 * driver has a login timeout, and those that do disagree on its unit.
 	 * @param recipient supplies the attempt that receives the server's response
 	 */

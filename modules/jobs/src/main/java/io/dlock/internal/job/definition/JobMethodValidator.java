@@ -32,7 +32,7 @@ final class JobMethodValidator {
 	private static final List<String> RETRYABLE_ANNOTATIONS = List
 		.of("org.springframework.resilience.annotation.Retryable", "org.springframework.retry.annotation.Retryable");
 
-	/** Even a random value with two outcomes escapes only once in a billion startups. */
+	/** Even a value with only two outcomes is missed just once in a billion startups. */
 	private static final int CRON_SAMPLES = 31;
 
 	private JobMethodValidator() {
@@ -51,16 +51,15 @@ final class JobMethodValidator {
 	}
 
 	/**
-	 * Rejects a cron expression that changes when it is resolved again, which finds a
-	 * {@code random.*} placeholder behind any number of other properties. A random rate
-	 * or delay is harmless, because it is measured from the latest execution on any
+	 * Rejects a cron expression that changes when it is resolved again. This detects a
+	 * {@code random.*} placeholder even if it is nested in other properties. A random
+	 * rate or delay is harmless, because it is measured from the latest execution on any
 	 * instance.
 	 */
 	static void validateCronIsNotRandom(Method method, AttributeResolver resolver) {
 		for (Scheduled scheduled : AnnotatedElementUtils.getMergedRepeatableAnnotations(method, Scheduled.class)) {
 			String cron = scheduled.cron();
-			// Spring reports an unresolved placeholder, provided that scheduling is
-			// enabled.
+			// If scheduling is enabled, Spring reports an unresolved placeholder.
 			if (resolver.canResolve(cron)) {
 				Stream<String> samples = Stream.generate(() -> resolver.resolve("cron", cron)).limit(CRON_SAMPLES);
 				Assert.state(samples.distinct().count() == 1,

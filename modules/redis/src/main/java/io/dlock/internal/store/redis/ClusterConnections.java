@@ -155,7 +155,7 @@ final class ClusterConnections extends ConnectionSet {
 
 	/**
 	 * Admits only one command per timeout to an unresponsive master. Lettuce keeps each
-	 * command in memory until its response, even if it has timed out.
+	 * command in memory until its response arrives, even if it has timed out.
 	 */
 	private boolean tryAdmit(RedisClusterNode master) {
 		Long retryAt = this.retryTimes.get(master.getNodeId());
@@ -213,13 +213,15 @@ final class ClusterConnections extends ConnectionSet {
 	}
 
 	/**
-	 * Throttles an unresponsive master, and abandons the connections if it accepts a new
-	 * one. The existing one may then be half-open, and Lettuce would never replace it.
+	 * Throttles an unresponsive master, and abandons the connections if the master
+	 * accepts a new connection. The existing one may then be half-open, and Lettuce would
+	 * never replace it.
 	 */
 	private void onUnresponsive(RedisClusterNode master) {
 		this.retryTimes.putIfAbsent(master.getNodeId(), System.nanoTime());
-		// Lettuce keeps separate connections for lookups by node id and by address. Even
-		// a late one counts, because the next lookup would mistake it for a new one.
+		// Lettuce keeps separate connections for lookups by node id and by address. A
+		// connection that opens late also counts, because the next lookup would mistake
+		// it for a new one.
 		CompletableFuture<Void> unused = this.connection.getConnectionAsync(master.getNodeId())
 			.thenAccept((probe) -> abandon("a connection to " + address(master) + " was unresponsive"));
 	}

@@ -16,14 +16,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Holds back the grants and renewals of a Sentinel master until they are confirmed, so
- * that a master that is cut off together with this instance grants nothing. Either of two
- * responses confirms all writes that had completed before it was requested:
+ * that a master that is cut off together with this instance cannot grant locks. Either of
+ * the following responses confirms all writes that completed before its request was sent:
  * <ul>
- * <li>A replica acknowledges them, so they exist beyond the master.
+ * <li>A replica acknowledges them, so they also exist outside the master.
  * <li>Half of the sentinels name this master. A failover needs at least one of those
- * sentinels, so this instance will learn of it and restore its locks.
+ * sentinels, so this instance will learn of the failover and restore its locks.
  * </ul>
- * If {@code dlock.replicas.min-acks} is set, the {@link ReplicationBarrier} applies
+ * If {@code dlock.replicas.min-acks} is positive, the {@link ReplicationBarrier} applies
  * instead. This class is thread-safe.
  */
 final class ConfirmationBarrier {
@@ -48,7 +48,7 @@ final class ConfirmationBarrier {
 	/** Has no subscribers, but matches the channel pattern of the documented ACL. */
 	private final String channel;
 
-	/** Ends before a timeout of the client, which would discard the response. */
+	/** Shorter than the client's timeout, which would discard the response. */
 	private final Duration waitTimeout;
 
 	/** The unconfirmed writes, oldest first. Guarded by {@code this}. */
@@ -74,19 +74,19 @@ final class ConfirmationBarrier {
 		this.waitTimeout = (settings.ackTimeout().compareTo(limit) < 0) ? settings.ackTimeout() : limit;
 	}
 
-	/** Returns whether a failover is possible, which takes a replica. */
+	/** Returns whether a failover is possible, which requires a replica. */
 	boolean isRequired() {
 		return this.sentinels.mayHaveReplica();
 	}
 
-	/** Returns whether a write that completed now could expect to be confirmed. */
+	/** Returns whether a write that completes now is likely to be confirmed. */
 	boolean hasConfirmedRecently() {
 		return System.nanoTime() - this.confirmedUntil < RECENT_NANOS;
 	}
 
 	/**
-	 * Completes when the writes that have completed so far are confirmed, and fails after
-	 * the command timeout otherwise.
+	 * Completes when the writes that have completed so far are confirmed, or fails after
+	 * the command timeout.
 	 */
 	CompletableFuture<Void> await() {
 		Write write = enqueue();
@@ -121,7 +121,7 @@ final class ConfirmationBarrier {
 		this.unconfirmed.remove(write);
 	}
 
-	/** Called on a polling thread after each response of a sentinel. */
+	/** Called on a polling thread after each response from a sentinel. */
 	void onSentinelReport() {
 		this.sentinels.namedByHalfSince(this.master).ifPresent(this::confirmBefore);
 	}
@@ -163,8 +163,9 @@ final class ConfirmationBarrier {
 
 	/**
 	 * {@code WAIT} covers the replication stream only up to the last write of its own
-	 * connection. A message counts as such a write, and changes no lock if it arrives
-	 * late. Without it, Redis 8 and Valkey report a paused replica as up to date.
+	 * connection. A published message counts as such a write, and does not affect any
+	 * lock if it arrives late. Without the message, Redis 8 and Valkey report a paused
+	 * replica as up to date.
 	 */
 	private CompletableFuture<Long> countAcks() {
 		try {

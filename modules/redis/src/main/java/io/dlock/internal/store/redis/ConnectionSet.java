@@ -162,7 +162,7 @@ abstract class ConnectionSet implements AutoCloseable {
 	/** Completes when enough replicas have acknowledged the given grant. */
 	abstract CompletableFuture<Void> awaitReplication(RenewRequest grant);
 
-	/** Returns the barrier that grants must pass by default, if there is one. */
+	/** Returns the barrier that grants must pass through by default, if any. */
 	final @Nullable ConfirmationBarrier confirmationBarrier() {
 		ConfirmationBarrier barrier = this.confirmationBarrier;
 		return (barrier != null && barrier.isRequired()) ? barrier : null;
@@ -244,7 +244,7 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	/**
 	 * Keeps Redis or a firewall from closing a connection that only barriers use. The
-	 * test of the subscription keeps the other connections busy.
+	 * subscription test keeps the other connections busy.
 	 */
 	abstract void keepAlive();
 

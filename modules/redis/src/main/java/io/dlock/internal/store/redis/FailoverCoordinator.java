@@ -95,8 +95,8 @@ final class FailoverCoordinator {
 	}
 
 	/**
-	 * A single listed sentinel may stand for any number of others, so its reports would
-	 * prove nothing.
+	 * A single listed sentinel may be one of many, so its reports cannot rule out a
+	 * failover.
 	 */
 	private boolean needsConfirmation() {
 		return this.settings.minAcks() == null && this.monitor.hasSeveralSentinels();

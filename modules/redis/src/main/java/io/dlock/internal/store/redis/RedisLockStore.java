@@ -77,9 +77,8 @@ public class RedisLockStore implements LockStore {
 			if (barrier == null || barrier.hasConfirmedRecently()) {
 				return acquire(connections, request);
 			}
-			// An instance that cannot confirm must not take a lock, a place in its queue
-			// or
-			// the execution of a job from the instances that can.
+			// An instance that cannot obtain a confirmation must not take a lock, a
+			// place in the queue or a job's execution away from the instances that can.
 			return connections.delayAcquisition(request.id().toString(), barrier.awaitUrgently())
 				.thenCompose((confirmed) -> acquire(connections, request));
 		});
@@ -113,7 +112,7 @@ public class RedisLockStore implements LockStore {
 		return result;
 	}
 
-	/** If the confirmation fails, the waiter resends its request and learns why. */
+	/** If the confirmation fails, the waiter resends its request to learn the cause. */
 	private static CompletableFuture<Handover> confirmHandover(ConnectionSet connections, GrantId id,
 			Handover handover) {
 		ConfirmationBarrier barrier = connections.confirmationBarrier();
@@ -128,8 +127,8 @@ public class RedisLockStore implements LockStore {
 	}
 
 	/**
-	 * Waits for the confirmation of a grant, and only then records its metadata. The
-	 * replay of a claim that was never used would overwrite the job's history on a new
+	 * Waits for the confirmation of a grant, and only then records its metadata.
+	 * Replaying a claim that was never used would overwrite the job's history on a new
 	 * master.
 	 */
 	private CompletableFuture<AcquireResult> protectAgainstFailover(ConnectionSet connections, AcquireRequest request,

@@ -43,7 +43,7 @@ final class ServerConnections extends ConnectionSet {
 		boolean needsAcks = settings.requiredAcks() > 0;
 		try {
 			if (master != null && (needsAcks || master.needsConfirmation())) {
-				// In parallel, because holders have only a grace period to reconnect.
+				// Opened in parallel, as holders must reconnect within the grace period.
 				CompletionStage<StatefulRedisConnection<String, String>> opening = client
 					.connectAsync(ExactUtf8Codec.INSTANCE, master.uri());
 				this.connection = connectAlongside(opening, client, master);
@@ -85,7 +85,7 @@ final class ServerConnections extends ConnectionSet {
 				: client.connect(ExactUtf8Codec.INSTANCE));
 	}
 
-	/** Opens a connection, and closes the one that is still opening if that fails. */
+	/** Opens a connection. If that fails, also closes the one being opened. */
 	private StatefulRedisConnection<String, String> connectAlongside(
 			CompletionStage<StatefulRedisConnection<String, String>> opening, RedisClient client,
 			SentinelMaster master) {

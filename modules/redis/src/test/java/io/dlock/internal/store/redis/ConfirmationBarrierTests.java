@@ -61,7 +61,7 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 		Stream.of(this.sentinel, this.replica).filter(Objects::nonNull).forEach(RedisServer::close);
 	}
 
-	// What confirms
+	// Sources of confirmation
 
 	@Test
 	void halfOfTheSentinelsSufficeWithoutReplica(CapturedOutput output) {
@@ -230,7 +230,7 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 		assertThat(output).containsOnlyOnce("cannot confirm locks").contains("+wait").doesNotContain("No replica");
 	}
 
-	/** Without the message, {@code WAIT} may cover an earlier write only. */
+	/** Without the message, {@code WAIT} may cover only an earlier write. */
 	@Test
 	void waitDoesNotConfirmIfPublishIsDenied() {
 		StoreClient client = startWithReplica();

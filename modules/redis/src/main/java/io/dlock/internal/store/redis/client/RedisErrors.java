@@ -23,9 +23,9 @@ import org.jspecify.annotations.Nullable;
 public final class RedisErrors {
 
 	/**
-	 * The errors of unsupported versions. In Redis 2, EXISTS takes only one key. Up to
-	 * Redis 4, a script cannot write after TIME. Up to Redis 5, SET has no KEEPTTL
-	 * option, and AUTH accepts no username.
+	 * Matches the errors from unsupported versions. In Redis 2, EXISTS takes only one
+	 * key. Up to Redis 4, a script cannot write after TIME. Up to Redis 5, SET has no
+	 * KEEPTTL option, and AUTH accepts no username.
 	 */
 	private static final String OLD_VERSION = "Wrong number of args calling Redis command From Lua"
 			+ "|after non deterministic commands|Error running script.*ERR syntax error|arguments for 'auth'";
@@ -87,7 +87,7 @@ public final class RedisErrors {
 	/** The arguments of an unknown command, which may include a password. */
 	private static final String ARGUMENTS = ", with args beginning with:.*";
 
-	/** Advice of Redis 4 that only the author of a script could follow. */
+	/** Advice from Redis 4 that only the author of a script could follow. */
 	private static final String SCRIPT_ADVICE = "\\. Call redis\\.replicate_commands.*";
 
 	/** The final period, and the script location that Redis 7 appends. */

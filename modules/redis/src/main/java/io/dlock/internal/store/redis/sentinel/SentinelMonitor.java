@@ -73,7 +73,7 @@ public final class SentinelMonitor {
 	/** The latest poll to which each sentinel has responded, by its address. */
 	private final Map<String, Poll> latestPolls = new ConcurrentHashMap<>();
 
-	/** Whether any sentinel has disclosed the number of replicas. */
+	/** Whether any sentinel has reported the number of replicas. */
 	private volatile boolean topologySeen;
 
 	private volatile boolean replicaSeen;
@@ -317,7 +317,7 @@ public final class SentinelMonitor {
 	/**
 	 * Returns the latest {@link System#nanoTime()} since which half of all sentinels,
 	 * rounded up, have been polled and have named the given server. If three sentinels
-	 * were polled 10, 40 and 900 ms ago, that is 40 ms ago.
+	 * were polled 10, 40 and 900 ms ago, the result is the time 40 ms ago.
 	 */
 	public OptionalLong namedByHalfSince(MasterConfiguration server) {
 		long now = System.nanoTime();

@@ -43,9 +43,9 @@ final class SentinelPoller {
 	private static final Duration EPOCH_REFRESH_INTERVAL = Duration.ofMillis(500);
 
 	/**
-	 * Counts from the start of an attempt, so that a timeout is retried immediately.
-	 * After a partition of 4.5 s, a holder may have only 1.2 s left to find the new
-	 * master.
+	 * Measured from the start of an attempt, so that a retry follows a timeout
+	 * immediately. After a partition of 4.5 s, a holder may have only 1.2 s left to find
+	 * the new master.
 	 */
 	private static final Duration RETRY_DELAY = Duration.ofMillis(250);
 
@@ -63,14 +63,14 @@ final class SentinelPoller {
 
 	private final String masterName;
 
-	/** Receives the master, and the {@link System#nanoTime()} before the request. */
+	/** Receives the master, and the {@link System#nanoTime()} of the request. */
 	private final ObjLongConsumer<MasterConfiguration> onReport;
 
 	private final Consumer<Throwable> onFailure;
 
 	private final Consumer<Topology> onTopology;
 
-	/** Holds an element while an early poll has been requested. */
+	/** Holds an element while a request for an early poll is pending. */
 	private final BlockingQueue<Boolean> earlyPoll = new ArrayBlockingQueue<>(1);
 
 	private final Thread thread = StoreTimer.newThread("dlock-sentinel", this::run);
