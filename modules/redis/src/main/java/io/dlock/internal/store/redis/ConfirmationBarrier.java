@@ -37,6 +37,12 @@ final class ConfirmationBarrier {
 	/** The regular polls alone provide five confirmations in this time. */
 	private static final long RECENT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
+	/**
+	 * A lease with a shorter TTL cannot wait for the regular polls. Two consecutive
+	 * renewals can take 200 ms, and have to fit into 90% of the TTL.
+	 */
+	private static final Duration SHORT_TTL = Duration.ofMillis(500);
+
 	private final ServerConnections connections;
 
 	private final MasterConfiguration master;
@@ -85,10 +91,31 @@ final class ConfirmationBarrier {
 	}
 
 	/**
+	 * Awaits a confirmation for a caller that is waiting for a lock. If the replicas are
+	 * slow, the sentinels are polled ahead of their schedule.
+	 */
+	CompletableFuture<Void> awaitForAcquisition() {
+		CompletableFuture<Void> result = await();
+		if (areReplicasSlow()) {
+			this.sentinels.pollSoon();
+		}
+		return result;
+	}
+
+	/** Awaits the confirmation of a renewal, for which nobody is waiting. */
+	CompletableFuture<Void> awaitForRenewal(Duration ttl) {
+		CompletableFuture<Void> result = await();
+		if (ttl.compareTo(SHORT_TTL) < 0) {
+			this.sentinels.pollSoon();
+		}
+		return result;
+	}
+
+	/**
 	 * Completes when the writes that have completed so far are confirmed, or fails after
 	 * the command timeout.
 	 */
-	CompletableFuture<Void> await() {
+	private CompletableFuture<Void> await() {
 		Write write = enqueue();
 		askReplicas();
 		return this.connections.withTimeout(write.confirmation()).exceptionally((timeout) -> {
@@ -97,18 +124,6 @@ final class ConfirmationBarrier {
 					"neither a replica nor half of the sentinels confirmed the master at %s within %s ms, so it may be cut off from them"
 						.formatted(this.master.address(), this.connections.timeout().toMillis()));
 		});
-	}
-
-	/**
-	 * Like {@link #await()}, for a caller that is waiting for a lock. If the replicas are
-	 * slow, the sentinels are polled ahead of their schedule.
-	 */
-	CompletableFuture<Void> awaitUrgently() {
-		CompletableFuture<Void> result = await();
-		if (areReplicasSlow()) {
-			this.sentinels.pollSoon();
-		}
-		return result;
 	}
 
 	private synchronized Write enqueue() {

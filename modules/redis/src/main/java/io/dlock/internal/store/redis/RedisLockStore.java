@@ -74,12 +74,13 @@ public class RedisLockStore implements LockStore {
 	public CompletionStage<AcquireResult> acquire(AcquireRequest request) {
 		return execute((connections) -> {
 			ConfirmationBarrier barrier = connections.confirmationBarrier();
-			if (barrier == null || barrier.hasConfirmedRecently()) {
+			if (barrier == null || (request.metadata() == null && barrier.hasConfirmedRecently())) {
 				return acquire(connections, request);
 			}
 			// An instance that cannot obtain a confirmation must not take a lock, a
 			// place in the queue or a job's execution away from the instances that can.
-			return connections.delayAcquisition(request.id().toString(), barrier.awaitUrgently())
+			// A claim always checks first, because unlike a lock, it does not expire.
+			return connections.delayAcquisition(request.id().toString(), barrier.awaitForAcquisition())
 				.thenCompose((confirmed) -> acquire(connections, request));
 		});
 	}
@@ -119,7 +120,7 @@ public class RedisLockStore implements LockStore {
 		if (barrier == null) {
 			return CompletableFuture.completedFuture(handover);
 		}
-		return barrier.awaitUrgently().thenApply((confirmed) -> handover).whenComplete((delivered, failure) -> {
+		return barrier.awaitForAcquisition().thenApply((confirmed) -> handover).whenComplete((delivered, failure) -> {
 			if (failure != null) {
 				connections.dispatcher().reportAsHint(id);
 			}
@@ -137,7 +138,7 @@ public class RedisLockStore implements LockStore {
 			return CompletableFuture.completedFuture(result);
 		}
 		RenewRequest grant = new RenewRequest(request.id(), granted.token(), request.ttl(), request.limit());
-		return confirm(connections, grant, ConfirmationBarrier::awaitUrgently).thenApply((confirmed) -> {
+		return confirm(connections, grant, ConfirmationBarrier::awaitForAcquisition).thenApply((confirmed) -> {
 			Metadata metadata = request.metadata();
 			if (metadata != null) {
 				recordMetadata(request.id().key(),
@@ -195,7 +196,8 @@ public class RedisLockStore implements LockStore {
 	private CompletableFuture<RenewResult> confirmRenewal(ConnectionSet connections, RenewRequest request,
 			RenewResult result) {
 		if (result instanceof RenewResult.Renewed) {
-			return confirm(connections, request, ConfirmationBarrier::await).thenApply((confirmed) -> result);
+			return confirm(connections, request, (barrier) -> barrier.awaitForRenewal(request.ttl()))
+				.thenApply((confirmed) -> result);
 		}
 		return CompletableFuture.completedFuture(result);
 	}

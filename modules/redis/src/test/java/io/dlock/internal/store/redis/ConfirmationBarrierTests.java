@@ -128,6 +128,15 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 	}
 
 	@Test
+	void claimIsNotWrittenImmediatelyAfterIsolation() {
+		StoreClient client = startWithReplica();
+		isolateMaster();
+		assertThatThrownBy(() -> client.tryAcquireWithMetadata("job", 1, 0, "running")).rootCause()
+			.hasMessageContaining("cut off");
+		assertThat(this.server.cli("KEYS", "dlock:*")).isEmpty();
+	}
+
+	@Test
 	void releaseCancelsAcquisitionThatAwaitsConfirmation() {
 		StoreClient client = startWithReplica();
 		RenewRequest renewal = client.renewal(KEY, 1, client.acquire(KEY, 1, LONG_TTL), LONG_TTL);
@@ -180,7 +189,7 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 	// The load on the sentinels
 
 	@Test
-	void onlyAcquisitionsWithoutReplicaCauseAdditionalPolls() {
+	void acquisitionsWithoutReplicaCauseAdditionalPollsUnlikeRenewals() {
 		StoreClient client = startWithReplica();
 		RenewRequest renewal = client.renewal(KEY, 1, client.acquire(KEY, 1, LONG_TTL), LONG_TTL);
 		this.replica.kill();
@@ -189,6 +198,15 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 		double acquiring = commandsPerSentinelAndSecond(() -> client.acquire("other", 2, LONG_TTL));
 		assertThat(renewing).as("10 polls, and 4 commands to refresh the epoch").isLessThan(17);
 		assertThat(acquiring).as("100 polls at most").isBetween(17.0, 107.0);
+	}
+
+	@Test
+	void renewalWithShortTtlDoesNotWaitForRegularPoll() {
+		StoreClient client = startWithReplica();
+		AcquireResult.Granted granted = client.acquire(KEY, 1, LONG_TTL);
+		RenewRequest renewal = client.renewal(KEY, 1, granted, Duration.ofMillis(499));
+		this.replica.kill();
+		assertThat(commandsPerSentinelAndSecond(() -> client.renew(renewal))).isBetween(17.0, 107.0);
 	}
 
 	private double commandsPerSentinelAndSecond(Runnable operation) {
