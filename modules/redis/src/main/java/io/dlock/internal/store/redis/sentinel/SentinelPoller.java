@@ -52,6 +52,12 @@ final class SentinelPoller {
 	/** Caps the backoff for rejected credentials. The server may count failed logins. */
 	private static final Duration MAX_RETRY_DELAY = Duration.ofSeconds(30);
 
+	/**
+	 * Applies even if the command timeout is longer. After a partition, a new connection
+	 * works seconds before TCP retransmits on the old one, and renewals may depend on it.
+	 */
+	private static final Duration MAX_POLL_TIMEOUT = Duration.ofSeconds(2);
+
 	/** Lettuce waits forever if it cannot start a thread for the connection. */
 	private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(20);
 
@@ -85,7 +91,7 @@ final class SentinelPoller {
 			Consumer<Topology> onTopology) {
 		this.client = client;
 		this.sentinel = sentinel;
-		this.commandTimeout = commandTimeout;
+		this.commandTimeout = (commandTimeout.compareTo(MAX_POLL_TIMEOUT) < 0) ? commandTimeout : MAX_POLL_TIMEOUT;
 		this.masterName = masterName;
 		this.onReport = onReport;
 		this.onFailure = onFailure;
