@@ -16,6 +16,7 @@ import java.util.stream.Stream;
 
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.LockStore.RenewRequest;
+import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreTimer;
 import io.dlock.internal.store.redis.client.RedisErrors;
 import io.lettuce.core.RedisConnectionException;
@@ -174,7 +175,7 @@ final class ClusterConnections extends ConnectionSet {
 	}
 
 	@Override
-	CompletableFuture<Void> awaitReplication(RenewRequest grant) {
+	CompletableFuture<RenewResult> awaitReplication(RenewRequest grant) {
 		String lockKey = this.settings.keys().lock(grant.id().key());
 		return sendToMaster(Objects.requireNonNull(this.waitConnection), lockKey, (node) -> barrier(node).await(grant));
 	}

@@ -15,6 +15,7 @@ import java.util.stream.Stream;
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.RenewRequest;
+import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreTimer;
 import io.dlock.internal.store.redis.client.RedisErrors;
 import io.lettuce.core.RedisConnectionException;
@@ -159,8 +160,8 @@ abstract class ConnectionSet implements AutoCloseable {
 	/** Sends a script immediately, even during a grace period. */
 	abstract CompletableFuture<List<Object>> send(LockScript script, String[] keys, String... arguments);
 
-	/** Completes when enough replicas have acknowledged the given grant. */
-	abstract CompletableFuture<Void> awaitReplication(RenewRequest grant);
+	/** Passes a grant through the {@link ReplicationBarrier} of its master. */
+	abstract CompletableFuture<RenewResult> awaitReplication(RenewRequest grant);
 
 	/** Returns the barrier that grants must pass through by default, if any. */
 	final @Nullable ConfirmationBarrier confirmationBarrier() {

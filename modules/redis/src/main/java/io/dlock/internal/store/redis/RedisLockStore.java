@@ -8,6 +8,7 @@ import java.util.function.Function;
 
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CommandNotSentException;
+import io.dlock.internal.store.CommandRejectedException;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.Handover;
 import io.dlock.internal.store.LockStore;
@@ -138,7 +139,7 @@ public class RedisLockStore implements LockStore {
 			return CompletableFuture.completedFuture(result);
 		}
 		RenewRequest grant = new RenewRequest(request.id(), granted.token(), request.ttl(), request.limit());
-		return confirm(connections, grant, ConfirmationBarrier::awaitForAcquisition).thenApply((confirmed) -> {
+		return confirmGrant(connections, grant).thenApply((confirmed) -> {
 			Metadata metadata = request.metadata();
 			if (metadata != null) {
 				recordMetadata(request.id().key(),
@@ -148,17 +149,16 @@ public class RedisLockStore implements LockStore {
 		});
 	}
 
-	/**
-	 * Completes when a grant that has just been acquired or renewed may be relied on.
-	 * @param wait how to wait for a confirmation barrier, if there is one
-	 */
-	private CompletableFuture<Void> confirm(ConnectionSet connections, RenewRequest grant,
-			Function<ConfirmationBarrier, CompletableFuture<Void>> wait) {
+	private CompletableFuture<Void> confirmGrant(ConnectionSet connections, RenewRequest grant) {
 		if (this.settings.requiredAcks() > 0) {
-			return connections.awaitReplication(grant);
+			return connections.awaitReplication(grant).thenAccept((result) -> {
+				if (result instanceof RenewResult.Lost) {
+					throw new CommandRejectedException("the lock was lost before it was replicated: " + result);
+				}
+			});
 		}
 		ConfirmationBarrier barrier = connections.confirmationBarrier();
-		return (barrier != null) ? wait.apply(barrier) : CompletableFuture.completedFuture(null);
+		return (barrier != null) ? barrier.awaitForAcquisition() : CompletableFuture.completedFuture(null);
 	}
 
 	@Override
@@ -195,11 +195,16 @@ public class RedisLockStore implements LockStore {
 
 	private CompletableFuture<RenewResult> confirmRenewal(ConnectionSet connections, RenewRequest request,
 			RenewResult result) {
-		if (result instanceof RenewResult.Renewed) {
-			return confirm(connections, request, (barrier) -> barrier.awaitForRenewal(request.ttl()))
-				.thenApply((confirmed) -> result);
+		if (result instanceof RenewResult.Lost) {
+			return CompletableFuture.completedFuture(result);
 		}
-		return CompletableFuture.completedFuture(result);
+		if (this.settings.requiredAcks() > 0) {
+			// A release may overtake the barrier, which is not a failure of the store.
+			return connections.awaitReplication(request);
+		}
+		ConfirmationBarrier barrier = connections.confirmationBarrier();
+		return (barrier != null) ? barrier.awaitForRenewal(request.ttl()).thenApply((confirmed) -> result)
+				: CompletableFuture.completedFuture(result);
 	}
 
 	@Override

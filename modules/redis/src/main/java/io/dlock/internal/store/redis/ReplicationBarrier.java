@@ -41,12 +41,24 @@ final class ReplicationBarrier {
 		this.timeout = commandTimeout.plus(settings.ackTimeout());
 	}
 
-	/** Completes when enough replicas have the grant, and fails otherwise. */
-	CompletableFuture<Void> await(RenewRequest grant) {
+	/**
+	 * Completes when enough replicas have the grant, or when the master reports that it
+	 * no longer has it. Fails otherwise.
+	 */
+	CompletableFuture<RenewResult> await(RenewRequest grant) {
 		RenewCommand renewal = new RenewCommand(this.settings.keys(), grant);
-		CompletableFuture<Long> acks = LockScript.RENEW.run(this.commands, renewal.keys(), renewal.arguments(false))
-			.thenCompose((reply) -> countAcks(renewal.toResult(reply)));
-		return this.timer.withTimeout(acks, this.timeout).thenAccept(this::assertEnoughAcks);
+		CompletableFuture<RenewResult> result = LockScript.RENEW
+			.run(this.commands, renewal.keys(), renewal.arguments(false))
+			.thenApply(renewal::toResult)
+			.thenCompose(this::awaitAcks);
+		return this.timer.withTimeout(result, this.timeout);
+	}
+
+	private CompletableFuture<RenewResult> awaitAcks(RenewResult renewal) {
+		if (renewal instanceof RenewResult.Lost) {
+			return CompletableFuture.completedFuture(renewal);
+		}
+		return countAcks().thenAccept(this::assertEnoughAcks).thenApply((acknowledged) -> renewal);
 	}
 
 	/**
@@ -54,11 +66,7 @@ final class ReplicationBarrier {
 	 * pending {@code WAIT} was sent after the renewal that has just completed, and covers
 	 * it.
 	 */
-	private synchronized CompletableFuture<Long> countAcks(RenewResult renewal) {
-		if (!(renewal instanceof RenewResult.Renewed)) {
-			return CompletableFuture
-				.failedFuture(new CommandRejectedException("the lock was lost before it was replicated: " + renewal));
-		}
+	private synchronized CompletableFuture<Long> countAcks() {
 		if (this.latestWait.isDone()) {
 			this.latestWait = this.commands
 				.waitForReplication(this.settings.requiredAcks(), this.settings.ackTimeout().toMillis())

@@ -8,6 +8,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 
 import io.dlock.internal.store.LockStore.RenewRequest;
+import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreTimer;
 import io.lettuce.core.RedisChannelHandler;
 import io.lettuce.core.RedisClient;
@@ -123,7 +124,7 @@ final class ServerConnections extends ConnectionSet {
 	}
 
 	@Override
-	CompletableFuture<Void> awaitReplication(RenewRequest grant) {
+	CompletableFuture<RenewResult> awaitReplication(RenewRequest grant) {
 		ReplicationBarrier barrier = Objects.requireNonNull(this.replicationBarrier);
 		return sendMonitored(barrier, () -> barrier.await(grant), this::abandonAsUnresponsive);
 	}

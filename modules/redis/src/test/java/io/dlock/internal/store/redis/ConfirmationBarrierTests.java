@@ -55,6 +55,8 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 
 	private boolean documentedUser;
 
+	private Duration commandTimeout = TestConnectionFactories.COMMAND_TIMEOUT;
+
 	@AfterEach
 	void stopReplicaAndSentinels() {
 		this.sentinels.forEach(TcpProxy::close);
@@ -150,6 +152,30 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 		assertThatThrownBy(delayed::join).rootCause().hasMessageContaining("cancelled");
 		await().ignoreExceptions().until(() -> client.renew(renewal) instanceof RenewResult.Renewed);
 		assertThat(this.server.hasLock("other")).isFalse();
+	}
+
+	@Test
+	void longCommandTimeoutDoesNotDelayReconnectToSentinels() {
+		this.commandTimeout = Duration.ofHours(1);
+		StoreClient client = startWithReplica();
+		RenewRequest renewal = client.renewal(KEY, 1, client.acquire(KEY, 1, LONG_TTL), LONG_TTL);
+		this.replica.pause();
+		this.sentinels.forEach(TcpProxy::stall);
+		assertThat(client.renew(renewal)).isEqualTo(new RenewResult.Renewed());
+	}
+
+	/** The replication barrier renews the lock again, after the release. */
+	@Test
+	void releaseThatOvertakesAcknowledgedRenewalIsNotFailure() {
+		startReplica();
+		startSentinels();
+		StoreClient client = connect("a", 3, 1);
+		for (int counter = 1; counter <= 20; counter++) {
+			RenewRequest renewal = client.renewal(KEY, counter, client.acquire(KEY, counter, LONG_TTL), LONG_TTL);
+			CompletableFuture<RenewResult> renewed = client.store().renew(renewal).toCompletableFuture();
+			client.release(KEY, counter);
+			assertThat(renewed).succeedsWithin(TEN_SECONDS);
+		}
 	}
 
 	// Handovers
@@ -340,8 +366,8 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 		}
 		this.sentinels.subList(0, listedSentinels).forEach((proxy) -> listed.sentinel("127.0.0.1", proxy.port()));
 		return StoreClient.start(id,
-				store(closeAfterTest(TestConnectionFactories.to(listed)), new RedisStoreSettings("dlock:", "Redis",
-						() -> "", minAcks, Duration.ofMillis(500), Duration.ofMillis(500))));
+				store(closeAfterTest(TestConnectionFactories.to(listed, this.commandTimeout)), new RedisStoreSettings(
+						"dlock:", "Redis", () -> "", minAcks, Duration.ofMillis(500), Duration.ofMillis(500))));
 	}
 
 }
