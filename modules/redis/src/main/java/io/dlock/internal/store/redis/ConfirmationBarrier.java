@@ -102,7 +102,7 @@ final class ConfirmationBarrier {
 		return result;
 	}
 
-	/** Awaits the confirmation of a renewal, for which nobody is waiting. */
+	/** Awaits the confirmation of a renewal, for which no caller is waiting. */
 	CompletableFuture<Void> awaitForRenewal(Duration ttl) {
 		CompletableFuture<Void> result = await();
 		if (ttl.compareTo(SHORT_TTL) < 0) {
