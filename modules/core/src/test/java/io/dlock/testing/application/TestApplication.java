@@ -7,8 +7,8 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -41,6 +41,12 @@ import org.springframework.context.annotation.Configuration;
  */
 public final class TestApplication implements AutoCloseable {
 
+	/**
+	 * A property that disables the sampling of valid leases, which is too expensive for
+	 * an application that holds many locks.
+	 */
+	public static final String WITHOUT_SAMPLING = "sample-leases=false";
+
 	private static final int OBSERVATION_INTERVAL_MILLIS = 2;
 
 	private final String name;
@@ -61,7 +67,7 @@ public final class TestApplication implements AutoCloseable {
 		return thread;
 	});
 
-	private final ScheduledFuture<?> observation;
+	private final Future<?> observation;
 
 	/** Has a permit if dlock has published an event since the last observation. */
 	private final Semaphore published = new Semaphore(0);
@@ -85,8 +91,8 @@ public final class TestApplication implements AutoCloseable {
 						.forEach((bean) -> context.getBeanFactory().registerSingleton(bean.getClass().getName(), bean)))
 			.run(properties.stream().map((property) -> "--" + property).toArray(String[]::new));
 		this.locks = bean(LockRegistry.class);
-		this.observation = this.observer.scheduleWithFixedDelay(this::observeLeases, 0, OBSERVATION_INTERVAL_MILLIS,
-				TimeUnit.MILLISECONDS);
+		this.observation = properties.contains(WITHOUT_SAMPLING) ? new CompletableFuture<>() : this.observer
+			.scheduleWithFixedDelay(this::observeLeases, 0, OBSERVATION_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
 	}
 
 	/** Prepares an application without a web server, a banner and a shutdown hook. */

@@ -23,6 +23,7 @@ import java.util.function.Consumer;
 import io.dlock.event.EventRecorder;
 import io.dlock.history.HistoryEntry;
 import io.dlock.testing.AwaitilityDefaults;
+import io.dlock.testing.Host;
 import io.dlock.testing.ServerProcess;
 import org.jspecify.annotations.Nullable;
 
@@ -59,13 +60,14 @@ public final class TestApplicationProcess implements AutoCloseable {
 	 * @param arguments properties as {@code name=value}, and names of configuration
 	 * classes
 	 */
-	TestApplicationProcess(String name, Consumer<HistoryEntry> journal, List<String> options, List<String> arguments) {
+	TestApplicationProcess(Host host, String name, Consumer<HistoryEntry> journal, List<String> options,
+			List<String> arguments) {
 		this.name = name;
 		this.journal = journal;
-		List<String> command = new ArrayList<>(
-				List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-Xmx128m",
-						"-XX:+ExitOnOutOfMemoryError", "-XX:+IgnoreUnrecognizedVMOptions",
-						"--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow"));
+		List<String> command = new ArrayList<>(host.commandPrefix());
+		command.addAll(List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-Xmx128m",
+				"-XX:+ExitOnOutOfMemoryError", "-XX:+IgnoreUnrecognizedVMOptions", "--enable-native-access=ALL-UNNAMED",
+				"--sun-misc-unsafe-memory-access=allow"));
 		command.addAll(QUICK_START);
 		Locale locale = Locale.getDefault();
 		command.addAll(List.of("-Duser.language=" + locale.getLanguage(), "-Duser.country=" + locale.getCountry()));
@@ -92,6 +94,11 @@ public final class TestApplicationProcess implements AutoCloseable {
 
 	public boolean isAlive() {
 		return this.process.isAlive();
+	}
+
+	/** Returns everything that the process has logged. */
+	public String output() {
+		return this.process.output();
 	}
 
 	/**

@@ -21,6 +21,7 @@ import io.dlock.history.Limits;
 import io.dlock.history.Violation;
 import io.dlock.testing.CommandRecorder;
 import io.dlock.testing.DatabaseServer;
+import io.dlock.testing.Host;
 import io.dlock.testing.RedisCluster;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SentinelSet;
@@ -222,7 +223,13 @@ public final class TestApplications implements AfterEachCallback {
 	 */
 	public TestApplicationProcess process(String name, List<String> options, List<String> properties,
 			Class<?>... configurations) {
-		TestApplicationProcess process = new TestApplicationProcess(name, this.journal::add, options,
+		return process(Host.LOCAL, name, options, properties, configurations);
+	}
+
+	/** Starts an application on the given host without waiting for it. */
+	public TestApplicationProcess process(Host host, String name, List<String> options, List<String> properties,
+			Class<?>... configurations) {
+		TestApplicationProcess process = new TestApplicationProcess(host, name, this.journal::add, options,
 				Stream.concat(settings(name, properties), Stream.of(configurations).map(Class::getName)).toList());
 		this.nodes.push(process);
 		return process;
