@@ -268,6 +268,7 @@
 								<source>../../modules/actuator/src/test/java</source>
 								<source>../../lock-autoconfigure/src/test/java</source>
 								<source>../integration-tests/src/test/java</source>
+								<source>../system-tests/src/test/java</source>
 							</sources>
 						</configuration>
 					</execution>
@@ -279,6 +280,7 @@
 				<configuration>
 					<testExcludes>
 						<testExclude>**/*Boot4Tests.java</testExclude>
+						<testExclude>io/dlock/ArchitectureTests.java</testExclude>
 					</testExcludes>
 				</configuration>
 			</plugin>
