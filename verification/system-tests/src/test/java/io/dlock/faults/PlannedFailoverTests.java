@@ -46,6 +46,31 @@ class PlannedFailoverTests {
 		}
 	}
 
+	/** The new master has no replica for five seconds, so the sentinels must confirm. */
+	@Test
+	void guaranteesHoldWithRedisDefaults() throws Exception {
+		try (SentinelSet set = SentinelSet.start()) {
+			set.useRedisDefaults();
+			assertGuaranteesHold(set, Duration.ofSeconds(10), SentinelSet::replaceMaster);
+		}
+	}
+
+	@Test
+	void guaranteesHoldDuringRollingRestart() throws Exception {
+		try (SentinelSet set = SentinelSet.start()) {
+			assertGuaranteesHold(set, Duration.ofSeconds(10), (servers) -> {
+				servers.sentinels().forEach((sentinel) -> restart(sentinel, servers));
+				servers.replicas().forEach((replica) -> restart(replica, servers));
+				servers.replaceMaster().restart();
+			});
+		}
+	}
+
+	private static void restart(RedisServer server, SentinelSet set) {
+		server.restart();
+		set.awaitFailoverPossible();
+	}
+
 	/** The setup of the tutorial, in which both masters accept writes throughout. */
 	@Test
 	void guaranteesHoldWithOneReplicaThatIsNotRequired() throws Exception {
