@@ -80,7 +80,7 @@ class PartitionTests {
 	private static void partitionUntilMajorityWorks(Zones zones) throws Exception {
 		RedisServer former = zones.redis().currentMaster();
 		long cut = zones.partition(Duration.ofHours(1));
-		// Skips the grants that were on their way when the network was cut.
+		// Skips the grants that were in flight when the network was cut.
 		long settled = cut + Duration.ofSeconds(1).toNanos();
 		Work call = zones.majority()
 			.awaitWork(Kind.CALL, (work) -> work.startedAfter(settled) && work.state() == State.COMPLETED);

@@ -52,8 +52,7 @@ final class Zones implements AutoCloseable {
 		this.redis = SentinelSet.start(this.minorityHost, this.majorityHost, network.addHost());
 		this.redis.delayDemotion();
 		// A tied election would delay the failover by six seconds and hide an overlap.
-		// With
-		// this quorum, the last sentinel votes but never becomes a candidate.
+		// With this quorum, the last sentinel votes but never becomes a candidate.
 		RedisServer voter = this.redis.sentinels().get(2);
 		voter.cli("SENTINEL", "SET", this.redis.masterName(), "quorum", "3");
 	}
@@ -93,7 +92,7 @@ final class Zones implements AutoCloseable {
 		this.minority.startWork();
 		this.minority.awaitWork(Kind.TERM, (term) -> true);
 		this.majority.startWork();
-		// Both instances now compete for each key, and the calls are of all ages.
+		// Both instances now compete for each key, and calls of all ages are running.
 		this.minority.awaitWork(Kind.CALL, (call) -> call.end() - call.start() > Duration.ofSeconds(4).toNanos());
 	}
 

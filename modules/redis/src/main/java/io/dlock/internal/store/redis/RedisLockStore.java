@@ -80,7 +80,7 @@ public class RedisLockStore implements LockStore {
 			}
 			// An instance that cannot obtain a confirmation must not take a lock, a
 			// place in the queue or a job's execution away from the instances that can.
-			// A claim always needs this check, because unlike a lock, it never expires.
+			// A claim always needs this check, because it outlasts the lock's TTL.
 			return connections.delayAcquisition(request.id().toString(), barrier.awaitForAcquisition())
 				.thenCompose((confirmed) -> acquire(connections, request));
 		});
