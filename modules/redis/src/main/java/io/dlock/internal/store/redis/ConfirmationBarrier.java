@@ -121,7 +121,7 @@ final class ConfirmationBarrier {
 		return this.connections.withTimeout(write.confirmation()).exceptionally((timeout) -> {
 			discard(write);
 			throw new CommandRejectedException(
-					"neither a replica nor half of the sentinels confirmed the master at %s within %s ms, so it may be cut off from them"
+					"neither a replica nor half of the sentinels confirmed the master at %s within %s ms, so the master and this instance may be cut off"
 						.formatted(this.master.address(), this.connections.timeout().toMillis()));
 		});
 	}
