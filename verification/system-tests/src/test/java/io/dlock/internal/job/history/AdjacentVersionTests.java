@@ -82,7 +82,8 @@ class AdjacentVersionTests {
 	/** The Redis ACL that administrators have granted to 0.1.0. */
 	private static final Set<String> PERMISSIONS = Set.of("+eval", "+evalsha", "+time", "+exists", "+del", "+pexpire",
 			"+pttl", "+get", "+set", "+zadd", "+zrem", "+zrange", "+zrank", "+zcard", "+hset", "+hget", "+hdel",
-			"+hgetall", "+scan", "+subscribe", "+publish", "+pexpireat", "+zcount", "+zscore", "+zremrangebyscore");
+			"+hgetall", "+scan", "+subscribe", "+publish", "+pexpireat", "+zcount", "+zscore", "+zremrangebyscore",
+			"+wait");
 
 	private static final String PAUSE = "1797904900000 paused by user 'ann'";
 
