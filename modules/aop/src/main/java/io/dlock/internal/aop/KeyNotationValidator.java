@@ -16,6 +16,7 @@ import org.springframework.expression.common.LiteralExpression;
 import org.springframework.expression.spel.SpelNode;
 import org.springframework.expression.spel.ast.CompoundExpression;
 import org.springframework.expression.spel.ast.InlineMap;
+import org.springframework.expression.spel.ast.MethodReference;
 import org.springframework.expression.spel.ast.PropertyOrFieldReference;
 import org.springframework.expression.spel.standard.SpelExpression;
 
@@ -139,15 +140,16 @@ final class KeyNotationValidator {
 		if (node instanceof PropertyOrFieldReference property) {
 			return property;
 		}
-		if (node instanceof CompoundExpression) {
-			// The other children are evaluated against the result of the first.
-			return findRootProperty(node.getChild(0));
-		}
 		if (node instanceof InlineMap) {
 			return null; // Its keys are unquoted names.
 		}
 		for (int i = 0; i < node.getChildCount(); i++) {
-			PropertyOrFieldReference property = findRootProperty(node.getChild(i));
+			SpelNode child = node.getChild(i);
+			// In a.b.c(d), only a and the argument d are evaluated against the root.
+			if (node instanceof CompoundExpression && i > 0 && !(child instanceof MethodReference)) {
+				continue;
+			}
+			PropertyOrFieldReference property = findRootProperty(child);
 			if (property != null) {
 				return property;
 			}

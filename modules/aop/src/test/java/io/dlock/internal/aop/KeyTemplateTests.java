@@ -138,6 +138,8 @@ class KeyTemplateTests {
 			order:#{name.substring(0, 2)}   | "#{#name.substring(0, 2)}"
 			order:#{'name:' + name}         | "#{'name:' + #name}"
 			order:#{#name ?: order?.id}     | "#{#name ?: #order?.id}"
+			order:#{@keys.of(name)}         | "#{@keys.of(#name)}"
+			order:#{#name.concat(order.id)} | "#{#name.concat(#order.id)}"
 			""")
 	void createWhenNameInExpressionHasNoPrefixThrowsException(String key, String correction) {
 		assertThatIllegalArgumentException().isThrownBy(() -> evaluate(key))
@@ -161,6 +163,7 @@ class KeyTemplateTests {
 			order:#{{#order}.![id][0]}      | order:42
 			order:#{{#order}.^[id > ''].id} | order:42
 			order:#{{name: 'a'}[name]}      | order:a
+			#{{#order}.![id.concat(id)][0]} | 4242
 			""")
 	void keyMayContainHashTagsAndNamesThatNeedNoPrefix(String key, String expected) {
 		assertThat(evaluate(key, new Order("42"))).isEqualTo(expected);
