@@ -114,6 +114,12 @@ class InvalidAnnotationTests {
 	}
 
 	@Test
+	void startupWhenTimeZoneIsRandomFails() {
+		assertRejected(ConfiguredCron.class, "time zone '${zone:UTC}' depends on a random value", "cron=0 0 2 * * *",
+				"zone=GMT+${random.int(10)}");
+	}
+
+	@Test
 	void startupWhenCronOfPlaceholderConfigurerIsRandomFails() {
 		assertRejected(CronFromConfigurer.class, "'${cron}' depends on a random value");
 	}
@@ -246,7 +252,7 @@ class InvalidAnnotationTests {
 
 		@SingletonJob
 		@Scheduled(fixedDelayString = "${random.int[1000,2000]}", initialDelayString = "${random.int(1000)}")
-		@Scheduled(cron = "${cron}")
+		@Scheduled(cron = "${cron}", zone = "${zone:UTC}")
 		void job() {
 		}
 

@@ -51,23 +51,27 @@ final class JobMethodValidator {
 	}
 
 	/**
-	 * Rejects a cron expression that changes when it is resolved again. This detects a
-	 * {@code random.*} placeholder even if it is nested in other properties. A random
-	 * rate or delay is harmless, because it is measured from the latest execution on any
-	 * instance.
+	 * Rejects a cron expression or zone that changes when it is resolved again. This
+	 * detects a {@code random.*} placeholder even if it is nested in other properties. A
+	 * random rate or delay is harmless, because it is measured from the latest execution
+	 * on any instance.
 	 */
 	static void validateCronIsNotRandom(Method method, AttributeResolver resolver) {
 		for (Scheduled scheduled : AnnotatedElementUtils.getMergedRepeatableAnnotations(method, Scheduled.class)) {
-			String cron = scheduled.cron();
-			// If scheduling is enabled, Spring reports an unresolved placeholder.
-			if (resolver.canResolve(cron)) {
-				Stream<String> samples = Stream.generate(() -> resolver.resolve("cron", cron)).limit(CRON_SAMPLES);
-				Assert.state(samples.distinct().count() == 1,
-						() -> ("The cron expression '%s' depends on a random value, so every instance would run the job,"
-								+ " each at a different time. Use a fixed value. Jitter is unnecessary, because only one"
-								+ " instance runs each execution")
-							.formatted(cron));
-			}
+			validateNotRandom("cron expression", scheduled.cron(), resolver);
+			validateNotRandom("time zone", scheduled.zone(), resolver);
+		}
+	}
+
+	private static void validateNotRandom(String description, String value, AttributeResolver resolver) {
+		// If scheduling is enabled, Spring reports an unresolved placeholder.
+		if (resolver.canResolve(value)) {
+			Stream<String> samples = Stream.generate(() -> resolver.resolve(description, value)).limit(CRON_SAMPLES);
+			Assert.state(samples.distinct().count() == 1,
+					() -> ("The %s '%s' depends on a random value, so every instance would run the job, each at a"
+							+ " different time. Use a fixed value. Jitter is unnecessary, because only one instance"
+							+ " runs each execution")
+						.formatted(description, value));
 		}
 	}
 
