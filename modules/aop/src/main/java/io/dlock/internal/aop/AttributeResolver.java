@@ -10,6 +10,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 import io.dlock.LockOptions;
 import io.dlock.internal.core.RegistrySettings;
@@ -35,6 +36,9 @@ import org.springframework.util.Assert;
  * versions would not exclude each other during a rolling deployment.
  */
 public final class AttributeResolver {
+
+	/** Even a random value with two outcomes escapes only once in a billion startups. */
+	private static final int RANDOM_SAMPLES = 31;
 
 	private static final Logger logger = LoggerFactory.getLogger(AttributeResolver.class);
 
@@ -93,6 +97,9 @@ public final class AttributeResolver {
 	 */
 	public KeyTemplate parseKey(Class<? extends Annotation> annotationType, String template, Method method) {
 		KeyNotationValidator.validatePlaceholders(template, method, this::canResolve);
+		Assert.state(!isRandom(template), () -> ("Key '%s' depends on a random value, so each instance would have"
+				+ " its own lock. Use a value that is the same on all instances")
+			.formatted(template));
 		String resolved = resolve("key", template);
 		Assert.state(!resolved.isBlank(),
 				() -> "Key '%s' is blank. Give it a value, or omit it to use the default key".formatted(template));
@@ -189,6 +196,15 @@ public final class AttributeResolver {
 		catch (IllegalStateException ex) {
 			return false;
 		}
+	}
+
+	/**
+	 * Whether a value changes when it is resolved again. This detects a {@code random.*}
+	 * placeholder even if it is nested in other properties.
+	 */
+	public boolean isRandom(String value) {
+		return canResolve(value)
+				&& Stream.generate(() -> resolve("value", value)).limit(RANDOM_SAMPLES).distinct().count() > 1;
 	}
 
 	public ConfigurableListableBeanFactory beanFactory() {

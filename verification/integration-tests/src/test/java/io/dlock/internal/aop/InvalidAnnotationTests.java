@@ -120,6 +120,14 @@ class InvalidAnnotationTests {
 	}
 
 	@Test
+	void startupWhenKeyOrJobNameIsRandomFails() {
+		assertRejected(ConfiguredNames.class, "Key '${key:orders}' depends on a random value",
+				"key=orders:${random.uuid}");
+		assertRejected(ConfiguredNames.class, "name '${name:report}' depends on a random value",
+				"name=report-${random.uuid}");
+	}
+
+	@Test
 	void startupWhenCronOfPlaceholderConfigurerIsRandomFails() {
 		assertRejected(CronFromConfigurer.class, "'${cron}' depends on a random value");
 	}
@@ -246,6 +254,18 @@ class InvalidAnnotationTests {
 		TestPropertyValues.of(properties).applyTo(context);
 		context.refresh();
 		return context;
+	}
+
+	static class ConfiguredNames {
+
+		@WithLock("${key:orders}")
+		void locked() {
+		}
+
+		@SingletonJob("${name:report}")
+		void job() {
+		}
+
 	}
 
 	static class ConfiguredCron {

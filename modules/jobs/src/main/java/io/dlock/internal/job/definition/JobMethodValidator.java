@@ -3,7 +3,6 @@ package io.dlock.internal.job.definition;
 import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Method;
 import java.util.List;
-import java.util.stream.Stream;
 
 import io.dlock.Lease;
 import io.dlock.LeaseGroup;
@@ -32,9 +31,6 @@ final class JobMethodValidator {
 	private static final List<String> RETRYABLE_ANNOTATIONS = List
 		.of("org.springframework.resilience.annotation.Retryable", "org.springframework.retry.annotation.Retryable");
 
-	/** Even a value with only two outcomes is missed just once in a billion startups. */
-	private static final int CRON_SAMPLES = 31;
-
 	private JobMethodValidator() {
 	}
 
@@ -51,10 +47,8 @@ final class JobMethodValidator {
 	}
 
 	/**
-	 * Rejects a cron expression or zone that changes when it is resolved again. This
-	 * detects a {@code random.*} placeholder even if it is nested in other properties. A
-	 * random rate or delay is harmless, because it is measured from the latest execution
-	 * on any instance.
+	 * Rejects a random cron expression or zone. A random rate or delay is harmless,
+	 * because it is measured from the latest execution on any instance.
 	 */
 	static void validateCronIsNotRandom(Method method, AttributeResolver resolver) {
 		for (Scheduled scheduled : AnnotatedElementUtils.getMergedRepeatableAnnotations(method, Scheduled.class)) {
@@ -64,15 +58,11 @@ final class JobMethodValidator {
 	}
 
 	private static void validateNotRandom(String description, String value, AttributeResolver resolver) {
-		// If scheduling is enabled, Spring reports an unresolved placeholder.
-		if (resolver.canResolve(value)) {
-			Stream<String> samples = Stream.generate(() -> resolver.resolve(description, value)).limit(CRON_SAMPLES);
-			Assert.state(samples.distinct().count() == 1,
-					() -> ("The %s '%s' depends on a random value, so every instance would run the job, each at a"
-							+ " different time. Use a fixed value. Jitter is unnecessary, because only one instance"
-							+ " runs each execution")
-						.formatted(description, value));
-		}
+		Assert.state(!resolver.isRandom(value),
+				() -> ("The %s '%s' depends on a random value, so every instance would run the job, each at a"
+						+ " different time. Use a fixed value. Jitter is unnecessary, because only one instance"
+						+ " runs each execution")
+					.formatted(description, value));
 	}
 
 	private static void validateSkippable(Method method, Class<?> beanClass) {
