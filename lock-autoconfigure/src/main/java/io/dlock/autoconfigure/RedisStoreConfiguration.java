@@ -55,11 +55,16 @@ class RedisStoreConfiguration {
 		String description = ConnectionFactories.description(factory);
 		logger.info("Storing locks in {}, database {}, with key prefix '{}'", description, factory.getDatabase(),
 				properties.keyPrefix());
-		return new RedisLockStore(factory,
-				new RedisStoreSettings(properties.keyPrefix(), description,
-						() -> ConnectionFactories.addressHint(factory, applications.getIfUnique()),
-						properties.replicas().minAcks(), properties.replicas().ackTimeout(),
-						subscriptionTestInterval(properties.ttl())));
+		RedisStoreSettings settings = RedisStoreSettings.builder()
+			.keyPrefix(properties.keyPrefix())
+			.description(description)
+			.addressHint(() -> ConnectionFactories.addressHint(factory, applications.getIfUnique()))
+			.ttl(properties.ttl())
+			.minAcks(properties.replicas().minAcks())
+			.ackTimeout(properties.replicas().ackTimeout())
+			.subscriptionTestInterval(subscriptionTestInterval(properties.ttl()))
+			.build();
+		return new RedisLockStore(factory, settings);
 	}
 
 	/**

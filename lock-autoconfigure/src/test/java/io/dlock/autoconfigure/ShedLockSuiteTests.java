@@ -33,7 +33,7 @@ class ShedLockSuiteTests extends AbstractLockProviderIntegrationTest {
 
 	private final DefaultLockRegistry locks = new DefaultLockRegistry(
 			new RedisLockStore(this.factory,
-					new RedisStoreSettings("dlock:", "Redis", () -> "", 0, Duration.ZERO, Duration.ofHours(1))),
+					RedisStoreSettings.builder().subscriptionTestInterval(Duration.ofHours(1)).build()),
 			new RegistrySettings("shedlock", Duration.ofSeconds(10), Duration.ofSeconds(30)), List.of());
 
 	@BeforeEach

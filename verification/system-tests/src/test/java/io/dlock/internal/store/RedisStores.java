@@ -33,7 +33,7 @@ public final class RedisStores implements Stores, AfterEachCallback, AfterAllCal
 			this.factory = TestConnectionFactories.to(this.server);
 		}
 		return new RedisLockStore(this.factory,
-				new RedisStoreSettings("dlock:", "Redis", () -> "", 0, Duration.ZERO, Duration.ofHours(1)));
+				RedisStoreSettings.builder().subscriptionTestInterval(Duration.ofHours(1)).build());
 	}
 
 	@Override

@@ -35,8 +35,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 @EnabledIf(value = "io.dlock.testing.RedisServer#isInstalled", disabledReason = RedisServer.NOT_INSTALLED)
 class ClusterConnectionTests {
 
-	private static final RedisStoreSettings SETTINGS = new RedisStoreSettings("dlock:", "Redis", () -> "", 0,
-			Duration.ZERO, Duration.ofHours(1));
+	private static final RedisStoreSettings SETTINGS = RedisStoreFixture.settings().build();
 
 	@AutoClose
 	private static final RedisCluster cluster = RedisCluster.start(Duration.ofSeconds(15));

@@ -366,8 +366,11 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 		}
 		this.sentinels.subList(0, listedSentinels).forEach((proxy) -> listed.sentinel("127.0.0.1", proxy.port()));
 		return StoreClient.start(id,
-				store(closeAfterTest(TestConnectionFactories.to(listed, this.commandTimeout)), new RedisStoreSettings(
-						"dlock:", "Redis", () -> "", minAcks, Duration.ofMillis(500), Duration.ofMillis(500))));
+				store(closeAfterTest(TestConnectionFactories.to(listed, this.commandTimeout)),
+						RedisStoreFixture.settings()
+							.minAcks(minAcks)
+							.subscriptionTestInterval(Duration.ofMillis(500))
+							.build()));
 	}
 
 }

@@ -252,8 +252,8 @@ class HandoverTests extends RedisTestSupport {
 
 	@Test
 	void waiterAsksWhenReplicasMustAcknowledgeGrant() {
-		startWaiter(store(this.factory,
-				new RedisStoreSettings("dlock:", "Redis", () -> "", 1, Duration.ofMillis(50), Duration.ofHours(1))));
+		startWaiter(
+				store(this.factory, RedisStoreFixture.settings().minAcks(1).ackTimeout(Duration.ofMillis(50)).build()));
 		CompletableFuture<Lease> waiting = queue(Mode.LOCK);
 		this.holder.release(KEY, 1);
 		awaitResponses(2);

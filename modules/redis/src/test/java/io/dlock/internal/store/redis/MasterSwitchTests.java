@@ -140,7 +140,7 @@ class MasterSwitchTests extends RedisTestSupport {
 		RedisSentinelConfiguration configuration = new RedisSentinelConfiguration().master("mymaster")
 			.sentinel("127.0.0.1", this.sentinels.get(0).port());
 		StoreClient client = StoreClient.start("a", store(closeAfterTest(TestConnectionFactories.to(configuration)),
-				new RedisStoreSettings("dlock:", "Redis", () -> "", 1, Duration.ofMillis(50), Duration.ofHours(1))));
+				RedisStoreFixture.settings().minAcks(1).ackTimeout(Duration.ofMillis(50)).build()));
 		assertThatThrownBy(() -> client.tryAcquireWithMetadata("job", 1, 0, "running")).rootCause()
 			.hasMessageContaining("min-acks");
 		announceFailover(0, 1, 2);

@@ -92,8 +92,7 @@ class PermissionTests extends RedisTestSupport {
 	private StoreClient startDocumented(String id, int minAcks, int database) {
 		return StoreClient.start(id,
 				store(closeAfterTest(TestConnectionFactories.to(this.server, "dlock", "secret", database)),
-						new RedisStoreSettings("dlock:", "Redis", () -> "", minAcks, Duration.ofMillis(50),
-								Duration.ofHours(1))));
+						RedisStoreFixture.settings().minAcks(minAcks).ackTimeout(Duration.ofMillis(50)).build()));
 	}
 
 	private void useEveryCommand() {

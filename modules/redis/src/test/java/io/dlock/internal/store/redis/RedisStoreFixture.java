@@ -58,8 +58,12 @@ public class RedisStoreFixture implements StoreFixture, BeforeAllCallback, Befor
 	@Override
 	public LockStore newStore() {
 		assumeTrue(RedisServer.isAvailable(), RedisServer.NOT_AVAILABLE);
-		return new RedisLockStore(this.factory,
-				new RedisStoreSettings("dlock:", "Redis", () -> "", 0, Duration.ZERO, Duration.ofHours(1)));
+		return new RedisLockStore(this.factory, settings().build());
+	}
+
+	/** Returns settings with which an idle store sends no commands during a test. */
+	static RedisStoreSettings.Builder settings() {
+		return RedisStoreSettings.builder().subscriptionTestInterval(Duration.ofHours(1));
 	}
 
 	@Override

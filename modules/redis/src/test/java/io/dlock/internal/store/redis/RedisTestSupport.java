@@ -70,16 +70,18 @@ abstract class RedisTestSupport {
 	}
 
 	final LockStore store(LettuceConnectionFactory factory) {
-		return store(factory, new RedisStoreSettings("dlock:", "Test Redis", () -> "", null, Duration.ofMillis(500),
-				Duration.ofHours(1)));
+		return store(factory, RedisStoreFixture.settings().description("Test Redis").build());
 	}
 
 	/**
 	 * Returns a store that tests its subscription. The others do so only once an hour.
 	 */
 	final LockStore monitoredStore(LettuceConnectionFactory factory) {
-		return store(factory, new RedisStoreSettings("dlock:", "Test Redis", () -> "", null, Duration.ofMillis(500),
-				Duration.ofMillis(250)));
+		return store(factory,
+				RedisStoreFixture.settings()
+					.description("Test Redis")
+					.subscriptionTestInterval(Duration.ofMillis(250))
+					.build());
 	}
 
 	final LockStore store(LettuceConnectionFactory factory, RedisStoreSettings settings) {

@@ -187,7 +187,7 @@ class AdjacentVersionTests {
 					TOKEN + " " + (added.isEmpty() ? HISTORY : LATER_HISTORY), "report since cron 0 0 2 * * * UTC",
 					"1797700000000 ", "report paused", PAUSE);
 			try (StoreClient reader = StoreClient.start("app:web-2", new RedisLockStore(factory,
-					new RedisStoreSettings("dlock:", "Redis", () -> "", 0, Duration.ZERO, Duration.ofHours(1))))) {
+					RedisStoreSettings.builder().subscriptionTestInterval(Duration.ofHours(1)).build()))) {
 				assertRead(reader.describe("report"), added.isEmpty() ? 3 : 4);
 				reader.release("report", 7);
 				assertThat(reader.holder("report"))
