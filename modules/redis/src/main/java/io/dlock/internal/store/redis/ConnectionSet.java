@@ -13,6 +13,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.dlock.internal.store.CommandNotSentException;
+import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.RenewResult;
@@ -35,8 +36,9 @@ import org.jspecify.annotations.Nullable;
 abstract class ConnectionSet implements AutoCloseable {
 
 	/**
-	 * How long acquisitions are delayed after a reconnect. The server may have lost its
-	 * data, and this lets the holders restore their locks by renewing them first.
+	 * How long acquisitions are delayed after a reconnect, counted from when the server
+	 * accepts writes. It may have lost its data, and this lets the holders restore their
+	 * locks by renewing them first.
 	 */
 	static final long RENEWAL_HEAD_START_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
@@ -157,6 +159,17 @@ abstract class ConnectionSet implements AutoCloseable {
 		return run(LockScript.DESCRIBE, keys.all(name)).thenApply((reply) -> ScriptReplies.toStatus(name, reply));
 	}
 
+	/**
+	 * Tests whether the server accepts the writes that restore locks, by releasing a
+	 * grant that does not exist. Like those writes, this succeeds if Redis is out of
+	 * memory.
+	 */
+	final CompletableFuture<?> testWrite(RedisKeys keys, String instanceId) {
+		GrantId unknownGrant = new GrantId(instanceId, instanceId, Long.MAX_VALUE);
+		return send(LockScript.RELEASE, keys.all(unknownGrant.key()),
+				ScriptArguments.release(unknownGrant.toString(), 0, null));
+	}
+
 	/** Sends a script immediately, even during a grace period. */
 	abstract CompletableFuture<List<Object>> send(LockScript script, String[] keys, String... arguments);
 
@@ -203,6 +216,13 @@ abstract class ConnectionSet implements AutoCloseable {
 	 */
 	final <T> CompletableFuture<T> withTimeout(CompletableFuture<T> command) {
 		return this.timer.withTimeout(command, timeout());
+	}
+
+	/** Returns a future that completes after the given time. */
+	final CompletableFuture<Void> delay(Duration time) {
+		CompletableFuture<Void> elapsed = new CompletableFuture<>();
+		this.timer.delayedExecutor(time.toNanos()).execute(() -> elapsed.complete(null));
+		return elapsed;
 	}
 
 	final Duration timeout() {

@@ -2,11 +2,8 @@ package io.dlock.internal.store.redis;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.function.Consumer;
 
 import io.dlock.internal.store.StoreListener;
-import io.dlock.internal.store.StoreTimer;
 import io.dlock.internal.store.redis.client.RedisErrors;
 import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
 import io.dlock.internal.store.redis.sentinel.SentinelMonitor;
@@ -43,7 +40,7 @@ final class FailoverCoordinator {
 
 	private final StoreListener listener;
 
-	private final StoreTimer timer;
+	private final String instanceId;
 
 	/** The latest connections, which may have been lost. Null until the first connect. */
 	private volatile @Nullable Target target;
@@ -55,12 +52,12 @@ final class FailoverCoordinator {
 	private Phase phase = Phase.STARTING;
 
 	FailoverCoordinator(LettuceConnectionFactory factory, RedisStoreSettings settings, String instanceId,
-			StoreListener listener, StoreTimer timer) {
+			StoreListener listener) {
 		this.recovery = new FailoverRecovery(settings.keys(), instanceId);
 		this.settings = settings;
 		this.confirmationLogger = new ConfirmationLogger(settings);
 		this.listener = listener;
-		this.timer = timer;
+		this.instanceId = instanceId;
 		this.monitor = new SentinelMonitor(factory, this::disconnectIfMasterReplaced, this::confirmWrites);
 	}
 
@@ -137,18 +134,15 @@ final class FailoverCoordinator {
 	}
 
 	/**
-	 * Prepares new connections for use. After a failover, this waits until the master
-	 * accepts writes, replays the recent ones, and starts the grace period.
-	 * @param onNotReady receives the error of a master that has too few replicas
+	 * Prepares new connections to a master that accepts writes. After a failover, this
+	 * replays the recent writes and starts the grace period.
 	 */
-	void prepare(ConnectionSet connections, Consumer<Throwable> onNotReady) {
+	void prepare(ConnectionSet connections) {
 		if (this.phase == Phase.STARTING) {
-			awaitWritable(connections, onNotReady);
 			awaitEnd(new GracePeriod(GracePeriod.LENGTH), connections);
 			this.phase = Phase.RUNNING;
 		}
 		else if (this.phase == Phase.RESTORING) {
-			awaitWritable(connections, onNotReady);
 			this.recovery.replayWrites(connections);
 			connections.setGracePeriod(new GracePeriod(GracePeriod.LENGTH));
 		}
@@ -173,41 +167,13 @@ final class FailoverCoordinator {
 		this.recovery.resumePruning();
 	}
 
-	/**
-	 * Waits until the master has the replicas that {@code min-replicas-to-write} demands.
-	 * The connections stay open meanwhile, so that all instances become ready within one
-	 * step, however long they need to connect. Any other error fails the attempt.
-	 */
-	private void awaitWritable(ConnectionSet connections, Consumer<Throwable> onNotReady) {
-		while (true) {
-			try {
-				connections.await(this.recovery.testWrite(connections));
-				return;
-			}
-			catch (CompletionException ex) {
-				Throwable cause = RedisErrors.translate(ex);
-				if (!RedisErrors.hasErrorCode(cause, "NOREPLICAS")) {
-					throw ex;
-				}
-				onNotReady.accept(cause);
-				connections.await(nextStep());
-			}
-		}
-	}
-
 	private void awaitEnd(GracePeriod gracePeriod, ConnectionSet connections) {
 		while (gracePeriod.isActive()) {
-			CompletableFuture<Void> step = nextStep();
-			connections.await(this.recovery.testWrite(connections));
+			CompletableFuture<Void> step = connections.delay(GracePeriod.STEP);
+			connections.await(connections.testWrite(this.settings.keys(), this.instanceId));
 			connections.await(step);
 			gracePeriod.advance();
 		}
-	}
-
-	private CompletableFuture<Void> nextStep() {
-		CompletableFuture<Void> step = new CompletableFuture<>();
-		this.timer.delayedExecutor(GracePeriod.STEP.toNanos()).execute(() -> step.complete(null));
-		return step;
 	}
 
 	/**

@@ -17,7 +17,6 @@ import io.dlock.internal.store.LockStore.ReleaseRequest;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.redis.client.RedisErrors;
 import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -121,14 +120,6 @@ final class FailoverRecovery {
 	}
 
 	/**
-	 * Tests whether a master accepts the writes that restore locks, by releasing a grant
-	 * that does not exist. Like those writes, this succeeds if Redis is out of memory.
-	 */
-	CompletableFuture<?> testWrite(ConnectionSet master) {
-		return releaseUnknownGrant(master, this.instanceId, null);
-	}
-
-	/**
 	 * Sends the recorded metadata and retained locks to a new master, and waits for the
 	 * results. The replay is idempotent, and is not delayed by a grace period.
 	 */
@@ -146,7 +137,7 @@ final class FailoverRecovery {
 	}
 
 	/** The release script writes metadata even if the grant is unknown. */
-	private CompletableFuture<?> releaseUnknownGrant(ConnectionSet master, String key, @Nullable Metadata written) {
+	private CompletableFuture<?> releaseUnknownGrant(ConnectionSet master, String key, Metadata written) {
 		GrantId unknownGrant = new GrantId(key, this.instanceId, Long.MAX_VALUE);
 		return master.send(LockScript.RELEASE, this.keys.all(key),
 				ScriptArguments.release(unknownGrant.toString(), 0, written));

@@ -2,6 +2,7 @@ package io.dlock.internal.store.redis;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
@@ -100,7 +101,7 @@ final class RedisConnector {
 		this.addressHint = settings.addressHint().get();
 		this.subscriptionMonitor = new SubscriptionMonitor(settings, instanceId, listener, () -> this.current);
 		this.failover = factory.isRedisSentinelAware()
-				? new FailoverCoordinator(factory, settings, instanceId, listener, this.timer) : null;
+				? new FailoverCoordinator(factory, settings, instanceId, listener) : null;
 	}
 
 	void start() {
@@ -250,8 +251,12 @@ final class RedisConnector {
 			}
 			RedisKeys keys = this.settings.keys();
 			connections.subscribe(keys.channel(this.instanceId), keys.lock(this.instanceId));
+			// In a cluster, one master that rejects writes must not block the others.
+			if (!this.factory.isClusterAware()) {
+				awaitWritable(connections);
+			}
 			if (this.failover != null) {
-				this.failover.prepare(connections, this::reportFailure);
+				this.failover.prepare(connections);
 			}
 			long connectedAt = System.nanoTime();
 			giveRenewalsHeadStart(connections, connectedAt);
@@ -308,6 +313,30 @@ final class RedisConnector {
 		}
 		SentinelMaster target = (this.failover != null && master != null) ? this.failover.beginAttempt(master) : null;
 		return new ServerConnections(this.timer, (RedisClient) client, target, this.settings, timeout, dispatcher);
+	}
+
+	/**
+	 * Waits while the master lacks the replicas that {@code min-replicas-to-write}
+	 * demands, or cannot write to its disk. Holders cannot restore their locks until
+	 * then, so neither their head start nor a grace period may begin. The connections
+	 * stay open meanwhile, so that all instances become ready within one retry interval,
+	 * however long they need to connect. Any other error fails the attempt.
+	 */
+	private void awaitWritable(ConnectionSet connections) {
+		while (!isStopped()) {
+			try {
+				connections.await(connections.testWrite(this.settings.keys(), this.instanceId));
+				return;
+			}
+			catch (CompletionException ex) {
+				Throwable cause = RedisErrors.translate(ex);
+				if (!RedisErrors.hasErrorCode(cause, "NOREPLICAS") && !RedisErrors.hasErrorCode(cause, "MISCONF")) {
+					throw ex;
+				}
+				reportFailure(cause);
+				connections.await(connections.delay(RETRY_INTERVAL));
+			}
+		}
 	}
 
 	/**

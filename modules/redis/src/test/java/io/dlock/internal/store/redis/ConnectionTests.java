@@ -3,6 +3,8 @@ package io.dlock.internal.store.redis;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -42,6 +44,7 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -57,6 +60,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static org.mockito.AdditionalAnswers.delegatesTo;
 import static org.mockito.Mockito.doAnswer;
 import static org.mockito.Mockito.doReturn;
@@ -398,6 +402,51 @@ class ConnectionTests extends RedisTestSupport {
 		});
 		assertThat(one.renew(renewal)).isEqualTo(new RenewResult.Renewed());
 		assertThat(request.get()).succeedsWithin(LONG_TTL).isEqualTo(new AcquireResult.Held("app:one"));
+	}
+
+	@Test
+	void headStartBeginsWhenServerAcceptsWrites() {
+		StoreClient one = start("app:one");
+		reconnectWithoutEnoughReplicas(one);
+		// Outlasts a head start that began with the reconnect.
+		await().until(() -> one.listener().causes().size() > 5);
+		assertThat(failure(() -> one.tryAcquire(KEY, 1, LONG_TTL))).isInstanceOf(CommandNotSentException.class)
+			.hasMessageContaining("NOREPLICAS");
+		long rejectedUntil = System.nanoTime();
+		this.server.cli("CONFIG", "SET", "min-replicas-to-write", "0");
+		await().ignoreExceptions().until(() -> one.tryAcquire(KEY, 1, LONG_TTL) instanceof AcquireResult.Granted);
+		assertThat(System.nanoTime() - rejectedUntil).isGreaterThan(ConnectionSet.RENEWAL_HEAD_START_NANOS);
+	}
+
+	@Test
+	void stopWhileServerRejectsWritesClosesConnections() {
+		StoreClient one = start("app:one");
+		reconnectWithoutEnoughReplicas(one);
+		one.store().stop();
+		awaitCleanup();
+	}
+
+	private void reconnectWithoutEnoughReplicas(StoreClient client) {
+		this.server.cli("CONFIG", "SET", "min-replicas-to-write", "1");
+		this.server.cli("CLIENT", "KILL", "TYPE", "pubsub");
+		await().until(() -> client.listener().causes().toString().contains("NOREPLICAS"));
+	}
+
+	@Test
+	void connectionsStayOpenWhileServerCannotSaveSnapshot(@TempDir Path directory) throws IOException {
+		assumeTrue(RedisServer.isInstalled(), RedisServer.NOT_INSTALLED);
+		try (RedisServer failing = RedisServer.start("--dir", directory.toString(), "--save", "3600", "1");
+				TcpProxy address = TcpProxy.to(failing)) {
+			Files.createDirectory(directory.resolve("dump.rdb"));
+			failing.cli("BGSAVE");
+			await().until(() -> failing.cli("INFO", "persistence").contains("rdb_last_bgsave_status:err"));
+			RecordingListener listener = startStore(store(to(address, true)));
+			await().until(() -> listener.causes().toString().contains("MISCONF"));
+			int accepted = address.acceptedConnections();
+			failing.cli("CONFIG", "SET", "stop-writes-on-bgsave-error", "no");
+			awaitConnected(listener);
+			assertThat(address.acceptedConnections()).isEqualTo(accepted);
+		}
 	}
 
 	// Unresponsive servers
