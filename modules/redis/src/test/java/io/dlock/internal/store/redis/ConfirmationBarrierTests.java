@@ -16,6 +16,7 @@ import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreClient;
 import io.dlock.testing.CommandRecorder;
+import io.dlock.testing.PortAllocator;
 import io.dlock.testing.RedisDocumentation;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
@@ -56,6 +57,8 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 	private boolean documentedUser;
 
 	private Duration commandTimeout = TestConnectionFactories.COMMAND_TIMEOUT;
+
+	private Duration ackTimeout = Duration.ofMillis(500);
 
 	@AfterEach
 	void stopReplicaAndSentinels() {
@@ -114,6 +117,48 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 		this.sentinel.pause();
 		this.sentinels.forEach(TcpProxy::resume);
 		assertThatThrownBy(renewed::join).rootCause().hasMessageContaining("cut off");
+	}
+
+	@Test
+	void waitThatPrecedesWriteDoesNotConfirmIt() {
+		this.commandTimeout = Duration.ofSeconds(4);
+		this.ackTimeout = Duration.ofSeconds(2);
+		try (TcpProxy link = TcpProxy.to(this.server)) {
+			this.server.cli("CONFIG", "SET", "repl-diskless-sync-delay", "0");
+			this.replica = RedisServer.start("--replicaof", "127.0.0.1", String.valueOf(link.port()));
+			await().until(() -> this.server.cli("INFO", "replication").contains("state=online"));
+			startSentinels();
+			StoreClient client = connect("a", 3, null);
+			silenceSentinels(3);
+			RenewRequest renewal = client.renewal(KEY, 1, client.acquire(KEY, 1, LONG_TTL), LONG_TTL);
+			// The replica acknowledges the first renewal late, and misses the second.
+			link.commands().hold();
+			CompletableFuture<RenewResult> first = client.store().renew(renewal).toCompletableFuture();
+			await().until(() -> this.server.cli("INFO", "clients").contains("blocked_clients:1"));
+			this.server.cli("SET", "marker", "1");
+			await().until(() -> this.replica.cli("GET", "marker").equals("1"));
+			link.replies().hold();
+			CompletableFuture<RenewResult> second = client.store().renew(renewal).toCompletableFuture();
+			client.describe(KEY); // Its response follows that of the renewal.
+			link.commands().resume();
+			assertThat(first).succeedsWithin(TEN_SECONDS);
+			assertThatThrownBy(second::join).rootCause().hasMessageContaining("cut off");
+		}
+	}
+
+	@Test
+	void sentinelThatNamesAnotherMasterDoesNotConfirm() {
+		startReplica();
+		startSentinels();
+		try (RedisServer stray = RedisServer
+			.startSentinel("sentinel monitor mymaster 127.0.0.1 " + PortAllocator.freePort() + " 2")) {
+			this.sentinels.get(2).routeTo(stray);
+			StoreClient client = connect("a", 3, null);
+			this.replica.pause();
+			RenewRequest renewal = client.renewal(KEY, 1, client.acquire(KEY, 1, LONG_TTL), LONG_TTL);
+			silenceSentinels(1);
+			assertThatThrownBy(() -> client.renew(renewal)).rootCause().hasMessageContaining("cut off");
+		}
 	}
 
 	@Test
@@ -294,6 +339,30 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 	}
 
 	@Test
+	void confirmationIsRequiredIfOnlyMinorityReportsNoReplica() {
+		// With an epoch, a starting instance waits only one second for a majority.
+		this.sentinel = RedisServer.startSentinel(
+				"sentinel monitor mymaster 127.0.0.1 " + this.server.port() + " 2\nsentinel config-epoch mymaster 1");
+		this.sentinels = Stream.generate(() -> TcpProxy.to(this.sentinel)).limit(3).toList();
+		silenceSentinels(2);
+		StoreClient client = connect("a", 3, null);
+		assertThatThrownBy(() -> client.acquire(KEY, 1, LONG_TTL)).rootCause().hasMessageContaining("cut off");
+	}
+
+	@Test
+	void confirmationIsRequiredIfOnlyMinorityDisclosesThatThereIsNoReplica() {
+		String monitor = "sentinel monitor mymaster 127.0.0.1 " + this.server.port() + " 2";
+		startSentinels();
+		try (RedisServer restricted = RedisServer.startSentinel(monitor)) {
+			restricted.cli("ACL", "SETUSER", "default", "-sentinel|master");
+			this.sentinels.subList(0, 2).forEach((proxy) -> proxy.routeTo(restricted));
+			StoreClient client = connect("a", 3, null);
+			silenceSentinels(2);
+			assertThatThrownBy(() -> client.acquire(KEY, 1, LONG_TTL)).rootCause().hasMessageContaining("cut off");
+		}
+	}
+
+	@Test
 	void idleTimeoutClosesNoConnection() {
 		StoreClient client = startWithReplica();
 		this.server.cli("CONFIG", "SET", "timeout", "2");
@@ -369,6 +438,7 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 				store(closeAfterTest(TestConnectionFactories.to(listed, this.commandTimeout)),
 						RedisStoreFixture.settings()
 							.minAcks(minAcks)
+							.ackTimeout(this.ackTimeout)
 							.subscriptionTestInterval(Duration.ofMillis(500))
 							.build()));
 	}

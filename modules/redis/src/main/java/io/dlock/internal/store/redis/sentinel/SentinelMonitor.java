@@ -73,8 +73,8 @@ public final class SentinelMonitor {
 	/** The latest poll to which each sentinel has responded, by its address. */
 	private final Map<String, Poll> latestPolls = new ConcurrentHashMap<>();
 
-	/** Whether any sentinel has reported the number of replicas. */
-	private volatile boolean topologySeen;
+	/** The sentinels that have reported the number of replicas. */
+	private final Set<String> replicaReporters = ConcurrentHashMap.newKeySet();
 
 	private volatile boolean replicaSeen;
 
@@ -125,7 +125,7 @@ public final class SentinelMonitor {
 			this.pollers.add(new SentinelPoller(() -> (RedisClient) factory.getRequiredNativeClient(), uri,
 					factory.getClientConfiguration().getCommandTimeout(), masterName,
 					(master, requestedAt) -> handleReport(sentinel, master, requestedAt),
-					(failure) -> handleFailure(sentinel, failure), this::handleTopology));
+					(failure) -> handleFailure(sentinel, failure), (topology) -> handleTopology(sentinel, topology)));
 		}
 	}
 
@@ -235,11 +235,11 @@ public final class SentinelMonitor {
 		}
 	}
 
-	private void handleTopology(SentinelPoller.Topology topology) {
+	private void handleTopology(String sentinel, SentinelPoller.Topology topology) {
 		if (topology.replicas() > 0) {
 			this.replicaSeen = true;
 		}
-		this.topologySeen = true;
+		this.replicaReporters.add(sentinel);
 		warnOfUnlistedSentinels(topology.sentinels());
 	}
 
@@ -302,11 +302,18 @@ public final class SentinelMonitor {
 	}
 
 	/**
-	 * Returns {@code false} only if the sentinels have always reported a master without
-	 * replicas. If their ACL denies that information, a replica is assumed.
+	 * Returns {@code false} only if half of the sentinels have reported a master without
+	 * replicas, and none has ever reported a replica. A minority proves nothing, because
+	 * a sentinel that restarts during a partition may have forgotten the replicas. A
+	 * sentinel whose ACL denies that information does not count.
 	 */
 	public boolean mayHaveReplica() {
-		return !this.topologySeen || this.replicaSeen;
+		return this.replicaReporters.size() < halfOfSentinels() || this.replicaSeen;
+	}
+
+	/** Returns half of the number of listed sentinels, rounded up. */
+	private int halfOfSentinels() {
+		return (this.sentinels.size() + 1) / 2;
 	}
 
 	/** Polls each sentinel once more, without waiting for the regular interval. */
@@ -327,7 +334,7 @@ public final class SentinelMonitor {
 			.mapToLong((poll) -> now - poll.requestedAt())
 			.sorted()
 			.toArray();
-		int half = (this.sentinels.size() + 1) / 2;
+		int half = halfOfSentinels();
 		return (ages.length >= half) ? OptionalLong.of(now - ages[half - 1]) : OptionalLong.empty();
 	}
 
