@@ -252,6 +252,14 @@ abstract class ConnectionSet implements AutoCloseable {
 		});
 	}
 
+	/**
+	 * Returns whether this set is open, and has received a response in the given time.
+	 */
+	final boolean hasRespondedWithin(Duration time) {
+		long since = System.nanoTime() - time.toNanos();
+		return !isLost() && this.lastResponses.values().stream().anyMatch((respondedAt) -> respondedAt - since > 0);
+	}
+
 	// Lifecycle
 
 	/** Adds a connection to this set, which will close it. */

@@ -58,7 +58,8 @@ final class FailoverCoordinator {
 		this.confirmationLogger = new ConfirmationLogger(settings);
 		this.listener = listener;
 		this.instanceId = instanceId;
-		this.monitor = new SentinelMonitor(factory, this::disconnectIfMasterReplaced, this::confirmWrites);
+		this.monitor = new SentinelMonitor(factory, settings.ttl(), this::isUsing, this::disconnectIfMasterReplaced,
+				this::confirmWrites);
 	}
 
 	void start() {
@@ -81,6 +82,13 @@ final class FailoverCoordinator {
 		if (latest != null && !this.monitor.isMaster(latest.master())) {
 			latest.connections().abandon("the sentinels replaced the master at " + latest.master().address());
 		}
+	}
+
+	/** Even an idle instance receives a response to each test of its subscription. */
+	private boolean isUsing(String address) {
+		Target latest = this.target;
+		return latest != null && latest.master().address().equals(address)
+				&& latest.connections().hasRespondedWithin(this.settings.subscriptionTestInterval().multipliedBy(2));
 	}
 
 	private void confirmWrites() {

@@ -10,9 +10,9 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 import io.dlock.internal.store.redis.client.ConnectionFactories;
@@ -68,7 +68,7 @@ public final class SentinelMonitor {
 	/** The sentinels whose current outage has been logged. */
 	private final Set<String> loggedOutages = ConcurrentHashMap.newKeySet();
 
-	private final AtomicBoolean unlistedSentinelsLogged = new AtomicBoolean();
+	private final SentinelDiagnostics diagnostics;
 
 	/** The latest poll to which each sentinel has responded, by its address. */
 	private final Map<String, Poll> latestPolls = new ConcurrentHashMap<>();
@@ -100,10 +100,13 @@ public final class SentinelMonitor {
 
 	/**
 	 * Creates a monitor for the sentinels of a connection factory.
+	 * @param ttl the default TTL of a lease
+	 * @param inUse tests whether the server at an address is responding to this instance
 	 * @param onMasterChange called on a polling thread when the master has been replaced
 	 * @param onReport called on a polling thread whenever a sentinel has named a master
 	 */
-	public SentinelMonitor(LettuceConnectionFactory factory, Runnable onMasterChange, Runnable onReport) {
+	public SentinelMonitor(LettuceConnectionFactory factory, Duration ttl, Predicate<String> inUse,
+			Runnable onMasterChange, Runnable onReport) {
 		RedisSentinelConfiguration configuration = Objects.requireNonNull(factory.getSentinelConfiguration());
 		RedisCredentialsProviderFactory credentials = factory.getClientConfiguration()
 			.getRedisCredentialsProviderFactory()
@@ -112,6 +115,7 @@ public final class SentinelMonitor {
 		this.factory = factory;
 		this.sentinels = configuration.getSentinels().stream().map(RedisNode::asString).sorted().toList();
 		this.selector = new MasterSelector(this.sentinels.size());
+		this.diagnostics = new SentinelDiagnostics(this.sentinels.size(), ttl, inUse);
 		this.database = factory.getDatabase();
 		this.masterCredentials = Objects.requireNonNull(credentials.createCredentialsProvider(configuration));
 		this.onMasterChange = onMasterChange;
@@ -125,7 +129,7 @@ public final class SentinelMonitor {
 			this.pollers.add(new SentinelPoller(() -> (RedisClient) factory.getRequiredNativeClient(), uri,
 					factory.getClientConfiguration().getCommandTimeout(), masterName,
 					(master, requestedAt) -> handleReport(sentinel, master, requestedAt),
-					(failure) -> handleFailure(sentinel, failure), (topology) -> handleTopology(sentinel, topology)));
+					(failure) -> handleFailure(sentinel, failure), (state) -> handleState(sentinel, state)));
 		}
 	}
 
@@ -235,22 +239,12 @@ public final class SentinelMonitor {
 		}
 	}
 
-	private void handleTopology(String sentinel, SentinelPoller.Topology topology) {
-		if (topology.replicas() > 0) {
+	private void handleState(String sentinel, MasterState state) {
+		if (state.replicas() > 0) {
 			this.replicaSeen = true;
 		}
 		this.replicaReporters.add(sentinel);
-		warnOfUnlistedSentinels(topology.sentinels());
-	}
-
-	private void warnOfUnlistedSentinels(int sentinels) {
-		if (sentinels > this.pollers.size() && this.unlistedSentinelsLogged.compareAndSet(false, true)) {
-			logger.warn("{} sentinels monitor the master, but this instance polls only {}, so it can miss a failover "
-					+ "and grant a lock twice. List each sentinel by its own address, not by a load balancer or "
-					+ "a DNS name that several of them share, in dlock.sentinel.nodes or "
-					+ "spring.data.redis.sentinel.nodes. If the count includes sentinels "
-					+ "that no longer exist, run SENTINEL RESET", sentinels, this.pollers.size());
-		}
+		this.diagnostics.check(sentinel, state);
 	}
 
 	/**

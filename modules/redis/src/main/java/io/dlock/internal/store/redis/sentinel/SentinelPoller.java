@@ -74,7 +74,7 @@ final class SentinelPoller {
 
 	private final Consumer<Throwable> onFailure;
 
-	private final Consumer<Topology> onTopology;
+	private final Consumer<MasterState> onState;
 
 	/** Holds an element while a request for an early poll is pending. */
 	private final BlockingQueue<Boolean> earlyPoll = new ArrayBlockingQueue<>(1);
@@ -88,14 +88,14 @@ final class SentinelPoller {
 
 	SentinelPoller(Supplier<RedisClient> client, RedisURI sentinel, Duration commandTimeout, String masterName,
 			ObjLongConsumer<MasterConfiguration> onReport, Consumer<Throwable> onFailure,
-			Consumer<Topology> onTopology) {
+			Consumer<MasterState> onState) {
 		this.client = client;
 		this.sentinel = sentinel;
 		this.commandTimeout = (commandTimeout.compareTo(MAX_POLL_TIMEOUT) < 0) ? commandTimeout : MAX_POLL_TIMEOUT;
 		this.masterName = masterName;
 		this.onReport = onReport;
 		this.onFailure = onFailure;
-		this.onTopology = onTopology;
+		this.onState = onState;
 	}
 
 	void start() {
@@ -216,8 +216,7 @@ final class SentinelPoller {
 			throws ExecutionException, InterruptedException {
 		try {
 			Map<String, String> state = await(commands.master(this.masterName), this.commandTimeout);
-			this.onTopology.accept(new Topology(1 + Integer.parseInt(state.getOrDefault("num-other-sentinels", "0")),
-					Integer.parseInt(state.getOrDefault("num-slaves", "0"))));
+			this.onState.accept(MasterState.parse(state));
 			String epoch = state.get("config-epoch");
 			return (epoch != null) ? Long.parseLong(epoch) : MasterConfiguration.UNKNOWN_EPOCH;
 		}
@@ -236,15 +235,6 @@ final class SentinelPoller {
 		catch (TimeoutException ex) {
 			throw new RedisConnectionException("timed out after " + timeout.toMillis() + " ms");
 		}
-	}
-
-	/**
-	 * The servers that a sentinel knows of, whether or not they are reachable.
-	 *
-	 * @param sentinels the number of sentinels, including the one that reports
-	 * @param replicas the number of replicas
-	 */
-	record Topology(int sentinels, int replicas) {
 	}
 
 }

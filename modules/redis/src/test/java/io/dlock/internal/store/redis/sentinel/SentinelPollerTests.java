@@ -46,7 +46,7 @@ class SentinelPollerTests {
 			CompletableFuture<MasterConfiguration> report = new CompletableFuture<>();
 			SentinelPoller poller = new SentinelPoller(() -> client, RedisURI.create(sentinel.host(), sentinel.port()),
 					Duration.ofMinutes(1), "mymaster", (master, requestedAt) -> report.complete(master), (failure) -> {
-					}, (topology) -> {
+					}, (state) -> {
 					});
 			poller.start();
 			await().until(report::isDone);
