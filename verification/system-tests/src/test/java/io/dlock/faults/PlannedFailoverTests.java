@@ -37,6 +37,14 @@ class PlannedFailoverTests {
 		}
 	}
 
+	/** As the checklist recommends to applications that do not use fencing. */
+	@Test
+	void guaranteesHoldWithMinAcks() throws Exception {
+		try (SentinelSet set = SentinelSet.start()) {
+			assertGuaranteesHold(set, Duration.ofSeconds(10), SentinelSet::replaceMaster, "dlock.replicas.min-acks=1");
+		}
+	}
+
 	/** The new master rejects writes for five seconds, until a replica is in sync. */
 	@Test
 	void guaranteesHoldWithDefaultSyncDelay() throws Exception {
@@ -108,10 +116,12 @@ class PlannedFailoverTests {
 		}
 	}
 
-	private void assertGuaranteesHold(SentinelSet set, Duration ttl, Consumer<SentinelSet> failover) throws Exception {
+	private void assertGuaranteesHold(SentinelSet set, Duration ttl, Consumer<SentinelSet> failover,
+			String... additionalProperties) throws Exception {
 		set.delayDemotion();
-		FailoverLoad load = new FailoverLoad(
-				TestApplications.storeProperties(set.masterName(), set.nodes().toArray(String[]::new)), ttl);
+		List<String> properties = new ArrayList<>(List.of(additionalProperties));
+		properties.addAll(TestApplications.storeProperties(set.masterName(), set.nodes().toArray(String[]::new)));
+		FailoverLoad load = new FailoverLoad(properties, ttl);
 		List<Long> pauses = new ArrayList<>();
 		try (load) {
 			await().until(load.start()::isWorking);

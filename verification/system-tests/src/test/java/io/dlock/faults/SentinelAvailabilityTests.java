@@ -59,6 +59,17 @@ class SentinelAvailabilityTests {
 		});
 	}
 
+	/** As the checklist recommends to applications that do not use fencing. */
+	@Test
+	void locksSurviveCrashOfMasterWithMinAcks() throws Exception {
+		SentinelSet set = this.applications.sentinels();
+		set.preventTiedElections();
+		assertLocksSurvive(set, () -> {
+			RedisServer killed = set.killMaster();
+			await("failover").until(() -> set.currentMaster() != killed);
+		}, "dlock.replicas.min-acks=1");
+	}
+
 	@Test
 	void locksSurviveLossOfAllReplicas() throws Exception {
 		SentinelSet set = this.applications.sentinels();
@@ -73,9 +84,9 @@ class SentinelAvailabilityTests {
 		set.sentinels().forEach(RedisServer::restart);
 	}
 
-	private void assertLocksSurvive(SentinelSet set, Runnable fault) throws Exception {
-		TestApplication holder = this.applications.start("holder", set).awaitConnected();
-		TestApplication waiter = this.applications.start("waiter", set).awaitConnected();
+	private void assertLocksSurvive(SentinelSet set, Runnable fault, String... properties) throws Exception {
+		TestApplication holder = this.applications.start("holder", set, properties).awaitConnected();
+		TestApplication waiter = this.applications.start("waiter", set, properties).awaitConnected();
 		Lease lease = holder.lock("orders").acquire();
 		CompletableFuture<Lease> waiting = waiter.request("orders");
 		this.applications.awaitEvent("waiter", EventType.LISTENING, "orders");

@@ -14,7 +14,6 @@ import io.dlock.faults.RecordedWork.Kind;
 import io.dlock.faults.RecordedWork.Work;
 import io.dlock.testing.Host;
 import io.dlock.testing.PrivateNetwork;
-import io.dlock.testing.RedisServer;
 import io.dlock.testing.SentinelSet;
 import io.dlock.testing.application.TestApplication;
 import io.dlock.testing.application.TestApplicationProcess;
@@ -52,9 +51,7 @@ final class Zones implements AutoCloseable {
 		this.redis = SentinelSet.start(this.minorityHost, this.majorityHost, network.addHost());
 		this.redis.delayDemotion();
 		// A tied election would delay the failover by six seconds and hide an overlap.
-		// With this quorum, the last sentinel votes but never becomes a candidate.
-		RedisServer voter = this.redis.sentinels().get(2);
-		voter.cli("SENTINEL", "SET", this.redis.masterName(), "quorum", "3");
+		this.redis.preventTiedElections();
 	}
 
 	SentinelSet redis() {
