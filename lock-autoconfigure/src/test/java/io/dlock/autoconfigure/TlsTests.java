@@ -9,6 +9,7 @@ import javax.net.ssl.SSLServerSocket;
 
 import io.dlock.LockRegistry;
 import io.dlock.LockStoreUnavailableException;
+import io.dlock.testing.PortAllocator;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
 import io.dlock.testing.TestCertificate;
@@ -22,6 +23,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.ssl.SslBundle;
 import org.springframework.boot.ssl.SslBundleKey;
@@ -146,6 +149,18 @@ class TlsTests {
 			assertRejected("localhost", front.port(), List.of(), "dlock.ssl.enabled to true");
 			assertRejected("localhost", redis.port(), bundle(server, client), "dlock.ssl.enabled to false");
 		}
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "TLSv1.2", "TLSv1.3" })
+	void missingClientCertificateSuggestsKeyStore(String protocol) {
+		int port = PortAllocator.freePort();
+		this.applications.closeAfterTest(RedisServer.startWith(server.redisConfiguration(port)
+				+ "tls-auth-clients yes\nbind 127.0.0.1 -::1\ntls-protocols " + protocol));
+		List<String> trustOnly = List.of("dlock.ssl.bundle=locks",
+				"spring.ssl.bundle.pem.locks.truststore.certificate=" + server.pem().toUri());
+		assertRejected("localhost", port, trustOnly, "requires a client certificate");
+		run("localhost", port, bundle(server, server)).obtain("adm").acquireAsync().join().close();
 	}
 
 	/** Terminates TLS in front of a plaintext Redis. */

@@ -56,6 +56,13 @@ public final class RedisErrors {
 					"the server is neither a sentinel nor a cluster node. Set dlock.host"),
 			Remedy.forSetup("not an SSL/TLS record|handshake timed out",
 					"the server does not use TLS on this port. Configure its TLS port, or set dlock.ssl.enabled to false"),
+			Remedy.always("certificate_required",
+					"the server requires a client certificate. Add a key store to the bundle in dlock.ssl.bundle or"
+							+ " spring.data.redis.ssl.bundle, or set tls-auth-clients to no on the server"),
+			// TLS 1.2 has no specific alert for a missing client certificate.
+			Remedy.always("fatal alert: handshake_failure",
+					"if the server requires a client certificate, add a key store to the bundle in dlock.ssl.bundle or"
+							+ " spring.data.redis.ssl.bundle. Otherwise, check that both sides have a cipher suite in common"),
 			Remedy.always("PKIX|certificate|No (subject|name)|fatal alert",
 					"set dlock.ssl.bundle to a bundle that matches the server's certificate, and use the host name"
 							+ " in that certificate. If you cannot, replace the dlock.* address with spring.data.redis.url,"

@@ -60,6 +60,13 @@ class RedisErrorsTests {
 	}
 
 	@Test
+	void translateConnectFailureSuggestsClientCertificate() {
+		Throwable failure = new RedisConnectionException("Received fatal alert: certificate_required");
+		assertThat(RedisErrors.translateConnectFailure(failure, "")).hasMessageContaining("client certificate")
+			.hasMessageNotContaining("verify mode");
+	}
+
+	@Test
 	void translateConnectFailureDoesNotSuggestDnsFailure() {
 		Throwable failure = new RedisConnectionException("Unable to connect to 127.0.0.1/<unresolved>:6379");
 		assertThat(RedisErrors.translateConnectFailure(failure, "")).hasMessage("Unable to connect to 127.0.0.1:6379");
