@@ -154,7 +154,7 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 		Integer minAcks = this.replicas.minAcks();
 		throwIf(minAcks != null && minAcks < 0, "replicas.min-acks", minAcks,
 				"The number of replicas must not be negative.");
-		throwIf(minAcks != null && minAcks > 0
+		throwIf(this.replicas.requiresAcks()
 				&& (ackTimeout.compareTo(this.commandTimeout) >= 0 || ackTimeout.compareTo(this.ttl.dividedBy(2)) >= 0),
 				"replicas.ack-timeout", ackTimeout,
 				"The timeout must be less than both dlock.command-timeout and half of dlock.ttl.");
@@ -320,6 +320,14 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	 * dlock.command-timeout (on Redis Cluster, below a third of that timeout).
 	 */
 	public record Replicas(@Nullable Integer minAcks, @DefaultValue("500ms") Duration ackTimeout) {
+
+		/**
+		 * Returns whether the ack timeout must be validated against the other timeouts.
+		 */
+		boolean requiresAcks() {
+			return this.minAcks != null && this.minAcks > 0;
+		}
+
 	}
 
 	/**

@@ -73,9 +73,8 @@ class RedisStoreConfiguration {
 	 * reconnect.
 	 */
 	private static void checkAckTimeout(DlockProperties.Replicas replicas, LettuceConnectionFactory factory) {
-		Integer minAcks = replicas.minAcks();
 		Duration limit = ConnectionFactories.replicationTimeout(factory);
-		if (minAcks == null || minAcks <= 0 || replicas.ackTimeout().plus(MAX_WAIT_OVERRUN).compareTo(limit) < 0) {
+		if (!replicas.requiresAcks() || replicas.ackTimeout().plus(MAX_WAIT_OVERRUN).compareTo(limit) < 0) {
 			return;
 		}
 		String source = "the command timeout of the bean '" + RedisConnectionConfiguration.CONNECTION_FACTORY + "'";

@@ -15,8 +15,6 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 import io.dlock.internal.store.CommandNotSentException;
-import io.dlock.internal.store.LockStore.RenewRequest;
-import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreTimer;
 import io.dlock.internal.store.redis.client.RedisErrors;
 import io.lettuce.core.RedisConnectionException;
@@ -44,14 +42,10 @@ final class ClusterConnections extends ConnectionSet {
 
 	private final RedisClusterClient client;
 
-	private final RedisStoreSettings settings;
-
 	private final StatefulRedisClusterConnection<String, String> connection;
 
 	/** Dedicated to {@code WAIT}, which blocks. Present only if acks are required. */
-	private final @Nullable StatefulRedisClusterConnection<String, String> waitConnection;
-
-	private final Map<StatefulRedisConnection<String, String>, ReplicationBarrier> barriers = new ConcurrentHashMap<>();
+	private final @Nullable StatefulRedisClusterConnection<String, String> barrierConnection;
 
 	/** The end of the renewal head start on each master, by its {@link #termId}. */
 	private final Map<String, Long> headStartEnds = new ConcurrentHashMap<>();
@@ -62,16 +56,16 @@ final class ClusterConnections extends ConnectionSet {
 	private final AtomicBoolean refreshing = new AtomicBoolean();
 
 	/** Opens the connections, blocking until they are established. */
-	ClusterConnections(StoreTimer timer, RedisClusterClient client, RedisStoreSettings settings,
+	ClusterConnections(StoreTimer timer, RedisClusterClient client, ConfirmationMode confirmation,
 			Duration commandTimeout, NotificationDispatcher dispatcher) {
 		super(timer, commandTimeout, () -> connectPubSub(client), dispatcher);
 		this.client = client;
-		this.settings = settings;
 		long now = System.nanoTime();
 		masters().forEach((master) -> this.headStartEnds.put(termId(master), now));
 		try {
 			this.connection = register(client.connect(ExactUtf8Codec.INSTANCE));
-			this.waitConnection = (settings.requiredAcks() > 0) ? register(client.connect(StringCodec.UTF8)) : null;
+			this.barrierConnection = confirmation.needsBarrierConnection() ? register(client.connect(StringCodec.UTF8))
+					: null;
 		}
 		catch (RuntimeException | Error ex) {
 			close();
@@ -175,14 +169,9 @@ final class ClusterConnections extends ConnectionSet {
 	}
 
 	@Override
-	CompletableFuture<RenewResult> awaitReplication(RenewRequest grant) {
-		String lockKey = this.settings.keys().lock(grant.id().key());
-		return sendToMaster(Objects.requireNonNull(this.waitConnection), lockKey, (node) -> barrier(node).await(grant));
-	}
-
-	private ReplicationBarrier barrier(StatefulRedisConnection<String, String> node) {
-		return this.barriers.computeIfAbsent(node,
-				(key) -> new ReplicationBarrier(timer(), key, this.settings, timeout()));
+	<T> CompletableFuture<T> sendOnBarrierConnection(String lockKey,
+			Function<StatefulRedisConnection<String, String>, CompletableFuture<T>> command) {
+		return sendToMaster(Objects.requireNonNull(this.barrierConnection), lockKey, command);
 	}
 
 	/** Connects to the master first, because Lettuce rejects commands until then. */

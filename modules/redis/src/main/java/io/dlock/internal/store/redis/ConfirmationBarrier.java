@@ -9,6 +9,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 import io.dlock.internal.store.CommandRejectedException;
+import io.dlock.internal.store.LockStore.AcquireRequest;
+import io.dlock.internal.store.LockStore.RenewRequest;
+import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
 import io.dlock.internal.store.redis.sentinel.SentinelMonitor;
 import io.lettuce.core.api.async.RedisAsyncCommands;
@@ -26,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * If {@code dlock.replicas.min-acks} is positive, the {@link ReplicationBarrier} applies
  * instead. This class is thread-safe.
  */
-final class ConfirmationBarrier {
+final class ConfirmationBarrier implements WriteBarrier {
 
 	/**
 	 * If {@code WAIT} takes longer than this, an additional poll of the sentinels is
@@ -80,44 +83,51 @@ final class ConfirmationBarrier {
 		this.waitTimeout = (settings.ackTimeout().compareTo(limit) < 0) ? settings.ackTimeout() : limit;
 	}
 
-	/** Returns whether a failover is possible, which requires a replica. */
-	boolean isRequired() {
-		return this.sentinels.mayHaveReplica();
-	}
-
-	/** Returns whether a write that completes now is likely to be confirmed. */
-	boolean hasConfirmedRecently() {
-		return System.nanoTime() - this.confirmedUntil < RECENT_NANOS;
-	}
-
 	/**
-	 * Awaits a confirmation for a caller that is waiting for a lock. If the replicas are
-	 * slow, the sentinels are polled ahead of their schedule.
+	 * An instance that cannot obtain a confirmation must not take a lock, a place in the
+	 * queue or a job's execution away from the instances that can. A claim always needs
+	 * this check, because it outlasts the lock's TTL.
 	 */
-	CompletableFuture<Void> awaitForAcquisition() {
-		CompletableFuture<Void> result = await();
-		if (areReplicasSlow()) {
-			this.sentinels.pollSoon();
+	@Override
+	public CompletableFuture<Void> admit(AcquireRequest request) {
+		boolean confirmedRecently = System.nanoTime() - this.confirmedUntil < RECENT_NANOS;
+		if (request.metadata() == null && confirmedRecently) {
+			return CompletableFuture.completedFuture(null);
 		}
-		return result;
+		return this.connections.delayAcquisition(request.id().toString(), await(areReplicasSlow()));
 	}
 
-	/** Awaits the confirmation of a renewal, for which no caller is waiting. */
-	CompletableFuture<Void> awaitForRenewal(Duration ttl) {
-		CompletableFuture<Void> result = await();
-		if (ttl.compareTo(SHORT_TTL) < 0) {
-			this.sentinels.pollSoon();
-		}
-		return result;
+	@Override
+	public CompletableFuture<Void> confirmGrant(RenewRequest grant) {
+		return await(areReplicasSlow());
+	}
+
+	@Override
+	public CompletableFuture<Void> confirmHandover() {
+		return await(areReplicasSlow());
+	}
+
+	/** No caller is waiting for a renewal, so only a short TTL makes it urgent. */
+	@Override
+	public CompletableFuture<RenewResult> confirmRenewal(RenewRequest renewal) {
+		boolean urgent = renewal.ttl().compareTo(SHORT_TTL) < 0;
+		return await(urgent).thenApply((confirmed) -> new RenewResult.Renewed());
 	}
 
 	/**
 	 * Completes when the writes that have completed so far are confirmed, or fails after
 	 * the command timeout.
+	 * @param pollEarly whether to poll the sentinels ahead of their schedule
 	 */
-	private CompletableFuture<Void> await() {
+	private CompletableFuture<Void> await(boolean pollEarly) {
+		if (!this.sentinels.mayHaveReplica()) {
+			return CompletableFuture.completedFuture(null); // No failover is possible.
+		}
 		Write write = enqueue();
 		askReplicas();
+		if (pollEarly) {
+			this.sentinels.pollSoon();
+		}
 		return this.connections.withTimeout(write.confirmation()).exceptionally((timeout) -> {
 			discard(write);
 			throw new CommandRejectedException(

@@ -9,22 +9,21 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore.LockStatus;
-import io.dlock.internal.store.LockStore.RenewRequest;
-import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreTimer;
 import io.dlock.internal.store.redis.client.RedisErrors;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisConnectionStateListener;
 import io.lettuce.core.api.StatefulConnection;
+import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The connections of a store: a Pub/Sub connection for notifications, and one or more
@@ -71,7 +70,7 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	private volatile GracePeriod gracePeriod = GracePeriod.NONE;
 
-	private volatile @Nullable ConfirmationBarrier confirmationBarrier;
+	private volatile WriteBarrier barrier = WriteBarrier.NONE;
 
 	ConnectionSet(StoreTimer timer, Duration commandTimeout,
 			Supplier<StatefulRedisPubSubConnection<String, String>> pubSub, NotificationDispatcher dispatcher) {
@@ -173,17 +172,16 @@ abstract class ConnectionSet implements AutoCloseable {
 	/** Sends a script immediately, even during a grace period. */
 	abstract CompletableFuture<List<Object>> send(LockScript script, String[] keys, String... arguments);
 
-	/** Passes a grant through the {@link ReplicationBarrier} of its master. */
-	abstract CompletableFuture<RenewResult> awaitReplication(RenewRequest grant);
+	/** Sends a command to the master of a lock, on the connection for {@code WAIT}. */
+	abstract <T> CompletableFuture<T> sendOnBarrierConnection(String lockKey,
+			Function<StatefulRedisConnection<String, String>, CompletableFuture<T>> command);
 
-	/** Returns the barrier that grants must pass through by default, if any. */
-	final @Nullable ConfirmationBarrier confirmationBarrier() {
-		ConfirmationBarrier barrier = this.confirmationBarrier;
-		return (barrier != null && barrier.isRequired()) ? barrier : null;
+	final WriteBarrier barrier() {
+		return this.barrier;
 	}
 
-	final void setConfirmationBarrier(ConfirmationBarrier barrier) {
-		this.confirmationBarrier = barrier;
+	final void setBarrier(WriteBarrier barrier) {
+		this.barrier = barrier;
 	}
 
 	/** Returns one future per master, which completes when that master is connected. */

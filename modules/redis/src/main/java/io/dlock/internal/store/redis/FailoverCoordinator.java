@@ -24,7 +24,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * {@link #complete} once the holders have been told to renew their locks.
  * <p>
  * An instance that is cut off together with the master cannot learn of a failover. The
- * {@link ConfirmationBarrier} that this class adds to the connections covers that case.
+ * {@link ConfirmationBarrier} that this class creates covers that case.
  */
 final class FailoverCoordinator {
 
@@ -47,6 +47,9 @@ final class FailoverCoordinator {
 
 	/** The master of the latest connection attempt. Null until the first one. */
 	private volatile @Nullable SentinelMaster attempted;
+
+	/** The barrier of the latest connections, if the sentinels confirm writes. */
+	private volatile @Nullable ConfirmationBarrier barrier;
 
 	/** Confined to the connector thread. */
 	private Phase phase = Phase.STARTING;
@@ -92,19 +95,18 @@ final class FailoverCoordinator {
 	}
 
 	private void confirmWrites() {
-		Target latest = this.target;
-		ConfirmationBarrier barrier = (latest != null) ? latest.connections().confirmationBarrier() : null;
-		if (barrier != null) {
-			barrier.onSentinelReport();
+		ConfirmationBarrier latest = this.barrier;
+		if (latest != null) {
+			latest.onSentinelReport();
 		}
 	}
 
-	/**
-	 * A single listed sentinel may be one of many, so its reports cannot rule out a
-	 * failover.
-	 */
-	private boolean needsConfirmation() {
-		return this.settings.minAcks() == null && this.monitor.hasSeveralSentinels();
+	/** Creates a barrier, which receives the reports of the sentinels from now on. */
+	WriteBarrier createBarrier(ServerConnections connections, MasterConfiguration master) {
+		ConfirmationBarrier created = new ConfirmationBarrier(connections, master, this.monitor, this.settings,
+				this.confirmationLogger);
+		this.barrier = created;
+		return created;
 	}
 
 	/** Waits until the sentinels report a master, and returns it. */
@@ -115,8 +117,7 @@ final class FailoverCoordinator {
 
 	/** Begins a connection attempt, which ends as soon as its master is replaced. */
 	SentinelMaster beginAttempt(MasterConfiguration selected) {
-		SentinelMaster master = new SentinelMaster(selected, this.monitor.uri(selected), new CompletableFuture<>(),
-				needsConfirmation());
+		SentinelMaster master = new SentinelMaster(selected, this.monitor.uri(selected), new CompletableFuture<>());
 		this.attempted = master;
 		disconnectIfMasterReplaced(); // A poller may have missed the new attempt.
 		return master;
@@ -126,11 +127,7 @@ final class FailoverCoordinator {
 	 * Abandons the given connections as soon as their master is replaced. This precedes
 	 * their first script, which hangs if a shutdown hook has paused that master.
 	 */
-	void watch(MasterConfiguration selected, ServerConnections connections) {
-		if (needsConfirmation()) {
-			connections.setConfirmationBarrier(new ConfirmationBarrier(connections, selected, this.monitor,
-					this.settings, this.confirmationLogger));
-		}
+	void watch(MasterConfiguration selected, ConnectionSet connections) {
 		Target former = this.target;
 		this.target = new Target(selected, connections);
 		disconnectIfMasterReplaced(); // The sentinels may have done so while connecting.

@@ -1,6 +1,7 @@
 package io.dlock.internal.store.redis;
 
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CountDownLatch;
@@ -60,6 +61,8 @@ final class RedisConnector {
 
 	private final RedisStoreSettings settings;
 
+	private final ConfirmationMode confirmation;
+
 	private final String instanceId;
 
 	private final StoreListener listener;
@@ -96,6 +99,7 @@ final class RedisConnector {
 			StoreListener listener) {
 		this.factory = factory;
 		this.settings = settings;
+		this.confirmation = ConfirmationMode.of(settings.minAcks(), factory);
 		this.instanceId = instanceId;
 		this.listener = listener;
 		this.addressHint = settings.addressHint().get();
@@ -247,7 +251,7 @@ final class RedisConnector {
 		try (ConnectionSet connections = openWithTimeout(master)) {
 			opened = true;
 			if (this.failover != null && master != null) {
-				this.failover.watch(master, (ServerConnections) connections);
+				this.failover.watch(master, connections);
 			}
 			RedisKeys keys = this.settings.keys();
 			connections.subscribe(keys.channel(this.instanceId), keys.lock(this.instanceId));
@@ -309,10 +313,26 @@ final class RedisConnector {
 				this.listener);
 		Duration timeout = this.factory.getClientConfiguration().getCommandTimeout();
 		if (client instanceof RedisClusterClient clusterClient) {
-			return new ClusterConnections(this.timer, clusterClient, this.settings, timeout, dispatcher);
+			ClusterConnections cluster = new ClusterConnections(this.timer, clusterClient, this.confirmation, timeout,
+					dispatcher);
+			cluster.setBarrier((this.confirmation == ConfirmationMode.REPLICAS)
+					? new ReplicationBarrier(cluster, this.settings) : WriteBarrier.NONE);
+			return cluster;
 		}
 		SentinelMaster target = (this.failover != null && master != null) ? this.failover.beginAttempt(master) : null;
-		return new ServerConnections(this.timer, (RedisClient) client, target, this.settings, timeout, dispatcher);
+		ServerConnections server = new ServerConnections(this.timer, (RedisClient) client, target, this.confirmation,
+				timeout, dispatcher);
+		server.setBarrier(createBarrier(server, master));
+		return server;
+	}
+
+	private WriteBarrier createBarrier(ServerConnections server, @Nullable MasterConfiguration master) {
+		return switch (this.confirmation) {
+			case NONE -> WriteBarrier.NONE;
+			case REPLICAS -> new ReplicationBarrier(server, this.settings);
+			case REPLICA_OR_SENTINELS ->
+				Objects.requireNonNull(this.failover).createBarrier(server, Objects.requireNonNull(master));
+		};
 	}
 
 	/**

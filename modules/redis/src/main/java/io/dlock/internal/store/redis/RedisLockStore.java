@@ -8,7 +8,6 @@ import java.util.function.Function;
 
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CommandNotSentException;
-import io.dlock.internal.store.CommandRejectedException;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.Handover;
 import io.dlock.internal.store.LockStore;
@@ -73,17 +72,9 @@ public class RedisLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<AcquireResult> acquire(AcquireRequest request) {
-		return execute((connections) -> {
-			ConfirmationBarrier barrier = connections.confirmationBarrier();
-			if (barrier == null || (request.metadata() == null && barrier.hasConfirmedRecently())) {
-				return acquire(connections, request);
-			}
-			// An instance that cannot obtain a confirmation must not take a lock, a
-			// place in the queue or a job's execution away from the instances that can.
-			// A claim always needs this check, because it outlasts the lock's TTL.
-			return connections.delayAcquisition(request.id().toString(), barrier.awaitForAcquisition())
-				.thenCompose((confirmed) -> acquire(connections, request));
-		});
+		return execute((connections) -> connections.barrier()
+			.admit(request)
+			.thenCompose((admitted) -> acquire(connections, request)));
 	}
 
 	private CompletableFuture<AcquireResult> acquire(ConnectionSet connections, AcquireRequest request) {
@@ -92,9 +83,9 @@ public class RedisLockStore implements LockStore {
 		// A cluster node counts only the subscribers that are connected to it.
 		boolean subscriptionVisible = connections.subscription().isVisible() && !this.factory.isClusterAware();
 		// A notification can carry the grant only if it comes from the server that runs
-		// the scripts, and if no replication barrier has to renew it. In a cluster, the
-		// connections would also outlive a failover.
-		boolean acceptsHandover = request.waited() != null && subscriptionVisible && this.settings.requiredAcks() == 0;
+		// the scripts. In a cluster, the connections would also outlive a failover.
+		boolean acceptsHandover = request.waited() != null && subscriptionVisible
+				&& connections.barrier().acceptsHandover();
 		String secret = acceptsHandover ? connections.dispatcher().nextSecret() : null;
 		return connections
 			.run(LockScript.ACQUIRE, this.keys.all(key), ScriptArguments.acquire(request, subscriptionVisible, secret))
@@ -117,15 +108,14 @@ public class RedisLockStore implements LockStore {
 	/** If the confirmation fails, the waiter resends its request to learn the cause. */
 	private static CompletableFuture<Handover> confirmHandover(ConnectionSet connections, GrantId id,
 			Handover handover) {
-		ConfirmationBarrier barrier = connections.confirmationBarrier();
-		if (barrier == null) {
-			return CompletableFuture.completedFuture(handover);
-		}
-		return barrier.awaitForAcquisition().thenApply((confirmed) -> handover).whenComplete((delivered, failure) -> {
-			if (failure != null) {
-				connections.dispatcher().reportAsHint(id);
-			}
-		});
+		return connections.barrier()
+			.confirmHandover()
+			.thenApply((confirmed) -> handover)
+			.whenComplete((delivered, failure) -> {
+				if (failure != null) {
+					connections.dispatcher().reportAsHint(id);
+				}
+			});
 	}
 
 	/**
@@ -139,7 +129,7 @@ public class RedisLockStore implements LockStore {
 			return CompletableFuture.completedFuture(result);
 		}
 		RenewRequest grant = new RenewRequest(request.id(), granted.token(), request.ttl(), request.limit());
-		return confirmGrant(connections, grant).thenApply((confirmed) -> {
+		return connections.barrier().confirmGrant(grant).thenApply((confirmed) -> {
 			Metadata metadata = request.metadata();
 			if (metadata != null) {
 				recordMetadata(request.id().key(),
@@ -147,18 +137,6 @@ public class RedisLockStore implements LockStore {
 			}
 			return result;
 		});
-	}
-
-	private CompletableFuture<Void> confirmGrant(ConnectionSet connections, RenewRequest grant) {
-		if (this.settings.requiredAcks() > 0) {
-			return connections.awaitReplication(grant).thenAccept((result) -> {
-				if (result instanceof RenewResult.Lost) {
-					throw new CommandRejectedException("the lock was lost before it was replicated: " + result);
-				}
-			});
-		}
-		ConfirmationBarrier barrier = connections.confirmationBarrier();
-		return (barrier != null) ? barrier.awaitForAcquisition() : CompletableFuture.completedFuture(null);
 	}
 
 	@Override
@@ -193,18 +171,12 @@ public class RedisLockStore implements LockStore {
 		});
 	}
 
-	private CompletableFuture<RenewResult> confirmRenewal(ConnectionSet connections, RenewRequest request,
+	private static CompletableFuture<RenewResult> confirmRenewal(ConnectionSet connections, RenewRequest request,
 			RenewResult result) {
 		if (result instanceof RenewResult.Lost) {
 			return CompletableFuture.completedFuture(result);
 		}
-		if (this.settings.requiredAcks() > 0) {
-			// A release may overtake the barrier, which is not a failure of the store.
-			return connections.awaitReplication(request);
-		}
-		ConfirmationBarrier barrier = connections.confirmationBarrier();
-		return (barrier != null) ? barrier.awaitForRenewal(request.ttl()).thenApply((confirmed) -> result)
-				: CompletableFuture.completedFuture(result);
+		return connections.barrier().confirmRenewal(request);
 	}
 
 	@Override

@@ -17,8 +17,7 @@ import org.jspecify.annotations.Nullable;
  * connected once
  * @param ttl the default TTL of a lease, which a failover must not outlast
  * @param minAcks the number of replicas that must acknowledge a grant or renewal, or
- * {@code null} for the default: a {@link ConfirmationBarrier} with Sentinel, and none
- * otherwise
+ * {@code null} for the default. {@link ConfirmationMode} interprets it
  * @param ackTimeout how long to wait for the acknowledgements; less than the command
  * timeout if any are required
  * @param subscriptionTestInterval the time between two tests of the subscription, and the
@@ -30,11 +29,6 @@ public record RedisStoreSettings(String keyPrefix, String description, Supplier<
 	/** Returns a builder that starts with dlock's defaults. */
 	public static Builder builder() {
 		return new Builder();
-	}
-
-	/** Returns the number of replicas for which a {@link ReplicationBarrier} waits. */
-	int requiredAcks() {
-		return (this.minAcks != null) ? this.minAcks : 0;
 	}
 
 	RedisKeys keys() {

@@ -1,14 +1,15 @@
 package io.dlock.internal.store.redis;
 
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 
 import io.dlock.internal.store.CommandRejectedException;
 import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.RenewResult;
-import io.dlock.internal.store.StoreTimer;
 import io.lettuce.core.api.StatefulRedisConnection;
-import io.lettuce.core.api.async.RedisAsyncCommands;
 
 /**
  * Holds back a grant or renewal until {@code dlock.replicas.min-acks} replicas have
@@ -20,45 +21,64 @@ import io.lettuce.core.api.async.RedisAsyncCommands;
  * This barrier cannot: a cluster does not replicate messages, and only the renewal proves
  * that the connection leads to the master that has the grant.
  */
-final class ReplicationBarrier {
+final class ReplicationBarrier implements WriteBarrier {
 
-	private final StoreTimer timer;
+	private final ConnectionSet connections;
 
-	private final RedisAsyncCommands<String, String> commands;
+	private final RedisKeys keys;
 
-	private final RedisStoreSettings settings;
+	private final int minAcks;
 
-	private final Duration timeout;
+	private final Duration ackTimeout;
 
-	/** The result of the latest {@code WAIT}. Guarded by {@code this}. */
-	private CompletableFuture<Long> latestWait = CompletableFuture.completedFuture(0L);
+	/** The result of the latest {@code WAIT} on each master. Guarded by {@code this}. */
+	private final Map<StatefulRedisConnection<String, String>, CompletableFuture<Long>> latestWaits = new HashMap<>();
 
-	ReplicationBarrier(StoreTimer timer, StatefulRedisConnection<String, String> connection,
-			RedisStoreSettings settings, Duration commandTimeout) {
-		this.timer = timer;
-		this.commands = connection.async();
-		this.settings = settings;
-		this.timeout = commandTimeout.plus(settings.ackTimeout());
+	ReplicationBarrier(ConnectionSet connections, RedisStoreSettings settings) {
+		this.connections = connections;
+		this.keys = settings.keys();
+		this.minAcks = Objects.requireNonNull(settings.minAcks());
+		this.ackTimeout = settings.ackTimeout();
 	}
 
-	/**
-	 * Completes when enough replicas have the grant, or when the master reports that it
-	 * no longer has it. Fails otherwise.
-	 */
-	CompletableFuture<RenewResult> await(RenewRequest grant) {
-		RenewCommand renewal = new RenewCommand(this.settings.keys(), grant);
+	@Override
+	public CompletableFuture<Void> confirmGrant(RenewRequest grant) {
+		return confirmRenewal(grant).thenAccept((result) -> {
+			if (result instanceof RenewResult.Lost) {
+				throw new CommandRejectedException("the lock was lost before it was replicated: " + result);
+			}
+		});
+	}
+
+	/** A waiter requests its grant instead, which then passes through this barrier. */
+	@Override
+	public boolean acceptsHandover() {
+		return false;
+	}
+
+	/** A release may overtake this barrier, so a lost lock is not a failure. */
+	@Override
+	public CompletableFuture<RenewResult> confirmRenewal(RenewRequest renewal) {
+		RenewCommand command = new RenewCommand(this.keys, renewal);
+		return this.connections.sendOnBarrierConnection(this.keys.lock(renewal.id().key()),
+				(master) -> replicate(master, command));
+	}
+
+	private CompletableFuture<RenewResult> replicate(StatefulRedisConnection<String, String> master,
+			RenewCommand command) {
 		CompletableFuture<RenewResult> result = LockScript.RENEW
-			.run(this.commands, renewal.keys(), renewal.arguments(false))
-			.thenApply(renewal::toResult)
-			.thenCompose(this::awaitAcks);
-		return this.timer.withTimeout(result, this.timeout);
+			.run(master.async(), command.keys(), command.arguments(false))
+			.thenApply(command::toResult)
+			.thenCompose((renewal) -> awaitAcks(master, renewal));
+		return this.connections.timer().withTimeout(result, this.connections.timeout().plus(this.ackTimeout));
 	}
 
-	private CompletableFuture<RenewResult> awaitAcks(RenewResult renewal) {
+	private CompletableFuture<RenewResult> awaitAcks(StatefulRedisConnection<String, String> master,
+			RenewResult renewal) {
 		if (renewal instanceof RenewResult.Lost) {
 			return CompletableFuture.completedFuture(renewal);
 		}
-		return countAcks().thenAccept(this::assertEnoughAcks).thenApply((acknowledged) -> renewal);
+		return countAcks(master).thenAccept(this::assertEnoughAcks).thenApply((acknowledged) -> renewal);
 	}
 
 	/**
@@ -66,20 +86,20 @@ final class ReplicationBarrier {
 	 * pending {@code WAIT} was sent after the renewal that has just completed, and covers
 	 * it.
 	 */
-	private synchronized CompletableFuture<Long> countAcks() {
-		if (this.latestWait.isDone()) {
-			this.latestWait = this.commands
-				.waitForReplication(this.settings.requiredAcks(), this.settings.ackTimeout().toMillis())
-				.toCompletableFuture();
+	private synchronized CompletableFuture<Long> countAcks(StatefulRedisConnection<String, String> master) {
+		CompletableFuture<Long> acks = this.latestWaits.get(master);
+		if (acks == null || acks.isDone()) {
+			acks = master.async().waitForReplication(this.minAcks, this.ackTimeout.toMillis()).toCompletableFuture();
+			this.latestWaits.put(master, acks);
 		}
-		return this.latestWait;
+		return acks;
 	}
 
 	private void assertEnoughAcks(long acks) {
-		if (acks < this.settings.requiredAcks()) {
+		if (acks < this.minAcks) {
 			throw new CommandRejectedException(
 					"%s of the %s replicas required by dlock.replicas.min-acks acknowledged the lock within %s ms"
-						.formatted(acks, this.settings.requiredAcks(), this.settings.ackTimeout().toMillis()));
+						.formatted(acks, this.minAcks, this.ackTimeout.toMillis()));
 		}
 	}
 

@@ -1,5 +1,7 @@
 package io.dlock.internal.store.redis;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -18,14 +20,34 @@ import io.lettuce.core.api.StatefulConnection;
  * @param configuration the master as the sentinels reported it
  * @param uri the address and the client settings
  * @param replaced completes with a description when the sentinels report another master
- * @param needsConfirmation whether its grants pass through a {@link ConfirmationBarrier}
  */
-record SentinelMaster(MasterConfiguration configuration, RedisURI uri, CompletableFuture<String> replaced,
-		boolean needsConfirmation) {
+record SentinelMaster(MasterConfiguration configuration, RedisURI uri, CompletableFuture<String> replaced) {
 
 	/** Blocks until a connection is open, and fails early if this master is replaced. */
 	<C extends StatefulConnection<String, String>> C connect(Function<RedisURI, CompletionStage<C>> connector) {
-		CompletableFuture<C> connection = connector.apply(this.uri).toCompletableFuture();
+		return connectAll(1, connector).get(0);
+	}
+
+	/** Opens connections in parallel. If one of them fails, all are closed. */
+	<C extends StatefulConnection<String, String>> List<C> connectAll(int count,
+			Function<RedisURI, CompletionStage<C>> connector) {
+		List<CompletableFuture<C>> attempts = new ArrayList<>();
+		try {
+			for (int i = 0; i < count; i++) {
+				attempts.add(connector.apply(this.uri).toCompletableFuture());
+			}
+			return attempts.stream().map(this::await).toList();
+		}
+		catch (RuntimeException | Error ex) {
+			// Lettuce continues the attempts, which may still succeed.
+			for (CompletableFuture<C> attempt : attempts) {
+				CompletableFuture<Void> unused = attempt.thenCompose(StatefulConnection::closeAsync);
+			}
+			throw ex;
+		}
+	}
+
+	private <C> C await(CompletableFuture<C> connection) {
 		try {
 			CompletableFuture.anyOf(connection, this.replaced).get();
 			if (connection.isDone()) {
@@ -38,8 +60,6 @@ record SentinelMaster(MasterConfiguration configuration, RedisURI uri, Completab
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
 		}
-		// Lettuce continues the attempt, which may still succeed.
-		CompletableFuture<Void> unused = connection.thenCompose(StatefulConnection::closeAsync);
 		throw new RedisConnectionException(this.replaced.getNow("the connection attempt timed out"));
 	}
 

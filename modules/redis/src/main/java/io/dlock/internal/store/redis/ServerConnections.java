@@ -4,11 +4,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
+import java.util.function.Function;
+import java.util.stream.Stream;
 
-import io.dlock.internal.store.LockStore.RenewRequest;
-import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreTimer;
 import io.lettuce.core.RedisChannelHandler;
 import io.lettuce.core.RedisClient;
@@ -31,37 +30,23 @@ final class ServerConnections extends ConnectionSet {
 	/** Dedicated to {@code WAIT}, which blocks. Present only if there is a barrier. */
 	private final @Nullable StatefulRedisConnection<String, String> barrierConnection;
 
-	/** Present only if grants need the acknowledgement of replicas. */
-	private final @Nullable ReplicationBarrier replicationBarrier;
-
 	/**
 	 * Opens the connections, blocking until they are established.
 	 * @param master the server to connect to, or {@code null} for the client's default
 	 */
 	ServerConnections(StoreTimer timer, RedisClient client, @Nullable SentinelMaster master,
-			RedisStoreSettings settings, Duration commandTimeout, NotificationDispatcher dispatcher) {
+			ConfirmationMode confirmation, Duration commandTimeout, NotificationDispatcher dispatcher) {
 		super(timer, commandTimeout, () -> connectPubSub(client, master), dispatcher);
-		boolean needsAcks = settings.requiredAcks() > 0;
+		int count = confirmation.needsBarrierConnection() ? 2 : 1;
 		try {
-			if (master != null && (needsAcks || master.needsConfirmation())) {
-				// Opened in parallel, as holders must reconnect within the grace period.
-				CompletionStage<StatefulRedisConnection<String, String>> opening = client
-					.connectAsync(ExactUtf8Codec.INSTANCE, master.uri());
-				this.connection = connectAlongside(opening, client, master);
-				this.barrierConnection = register(master.connect((uri) -> opening));
-			}
-			else {
-				this.connection = connect(client, master);
-				this.barrierConnection = needsAcks ? connect(client, master) : null;
-			}
+			List<StatefulRedisConnection<String, String>> opened = connect(client, master, count);
+			this.connection = opened.get(0);
+			this.barrierConnection = (count > 1) ? opened.get(1) : null;
 		}
 		catch (RuntimeException | Error ex) {
 			close();
 			throw ex;
 		}
-		this.replicationBarrier = needsAcks
-				? new ReplicationBarrier(timer, Objects.requireNonNull(this.barrierConnection), settings, timeout())
-				: null;
 		if (master != null) {
 			CompletableFuture<Void> unused = master.replaced().thenAccept(this::abandon);
 		}
@@ -81,22 +66,16 @@ final class ServerConnections extends ConnectionSet {
 				: client.connectPubSub(StringCodec.UTF8);
 	}
 
-	private StatefulRedisConnection<String, String> connect(RedisClient client, @Nullable SentinelMaster master) {
-		return register((master != null) ? master.connect((uri) -> client.connectAsync(ExactUtf8Codec.INSTANCE, uri))
-				: client.connect(ExactUtf8Codec.INSTANCE));
-	}
-
-	/** Opens a connection. If that fails, also closes the one being opened. */
-	private StatefulRedisConnection<String, String> connectAlongside(
-			CompletionStage<StatefulRedisConnection<String, String>> opening, RedisClient client,
-			SentinelMaster master) {
-		try {
-			return connect(client, master);
+	private List<StatefulRedisConnection<String, String>> connect(RedisClient client, @Nullable SentinelMaster master,
+			int count) {
+		if (master == null) {
+			return Stream.generate(() -> register(client.connect(ExactUtf8Codec.INSTANCE))).limit(count).toList();
 		}
-		catch (RuntimeException | Error ex) {
-			CompletionStage<Void> unused = opening.thenCompose(StatefulRedisConnection::closeAsync);
-			throw ex;
-		}
+		// Opened in parallel, because holders must reconnect within the grace period.
+		List<StatefulRedisConnection<String, String>> opened = master.connectAll(count,
+				(uri) -> client.connectAsync(ExactUtf8Codec.INSTANCE, uri));
+		opened.forEach(this::register);
+		return opened;
 	}
 
 	@Override
@@ -124,9 +103,10 @@ final class ServerConnections extends ConnectionSet {
 	}
 
 	@Override
-	CompletableFuture<RenewResult> awaitReplication(RenewRequest grant) {
-		ReplicationBarrier barrier = Objects.requireNonNull(this.replicationBarrier);
-		return sendMonitored(barrier, () -> barrier.await(grant), this::abandonAsUnresponsive);
+	<T> CompletableFuture<T> sendOnBarrierConnection(String lockKey,
+			Function<StatefulRedisConnection<String, String>, CompletableFuture<T>> command) {
+		StatefulRedisConnection<String, String> dedicated = Objects.requireNonNull(this.barrierConnection);
+		return sendMonitored(dedicated, () -> command.apply(dedicated), this::abandonAsUnresponsive);
 	}
 
 	RedisAsyncCommands<String, String> barrierCommands() {

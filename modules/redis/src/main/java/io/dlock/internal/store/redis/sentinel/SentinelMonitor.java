@@ -291,10 +291,6 @@ public final class SentinelMonitor {
 			.collect(Collectors.joining("; ", "no sentinel reported the master (", ")")));
 	}
 
-	public boolean hasSeveralSentinels() {
-		return this.sentinels.size() > 1;
-	}
-
 	/**
 	 * Returns {@code false} only if half of the sentinels have reported a master without
 	 * replicas, and none has ever reported a replica. A minority proves nothing, because

@@ -1,0 +1,45 @@
+package io.dlock.internal.store.redis;
+
+import java.util.concurrent.CompletableFuture;
+
+import io.dlock.internal.store.LockStore.AcquireRequest;
+import io.dlock.internal.store.LockStore.RenewRequest;
+import io.dlock.internal.store.RenewResult;
+
+/**
+ * Holds back the grants and renewals of a master until they are confirmed, as the
+ * {@link ConfirmationMode} requires. Each result fails if the confirmation does not
+ * arrive in time. The default methods confirm immediately. Implementations are
+ * thread-safe.
+ */
+interface WriteBarrier {
+
+	WriteBarrier NONE = new WriteBarrier() {
+	};
+
+	/** Completes when the given request may be sent. */
+	default CompletableFuture<Void> admit(AcquireRequest request) {
+		return CompletableFuture.completedFuture(null);
+	}
+
+	/** Confirms a grant that the master has returned in its response. */
+	default CompletableFuture<Void> confirmGrant(RenewRequest grant) {
+		return CompletableFuture.completedFuture(null);
+	}
+
+	/** Returns whether a grant may also arrive in a notification. */
+	default boolean acceptsHandover() {
+		return true;
+	}
+
+	/** Confirms a grant that has arrived in a notification. */
+	default CompletableFuture<Void> confirmHandover() {
+		return CompletableFuture.completedFuture(null);
+	}
+
+	/** Confirms a successful renewal, or reports that the lock has been lost since. */
+	default CompletableFuture<RenewResult> confirmRenewal(RenewRequest renewal) {
+		return CompletableFuture.completedFuture(new RenewResult.Renewed());
+	}
+
+}
