@@ -42,7 +42,7 @@ class RedisDiagnosticsTests extends RedisTestSupport {
 	void diagnoseIgnoresUnreadableSettings() {
 		this.server.cli("CONFIG", "SET", "save", "");
 		assertThat(problems(startWithAcl("app:limited", "allchannels", "-config"))).isEmpty();
-		assertThat(problems(startWithAcl("app:limited", "allchannels", "-config", "-info", "-time"))).isEmpty();
+		assertThat(problems(startWithAcl("app:limited", "allchannels", "-config", "-info"))).isEmpty();
 	}
 
 	private static List<String> problems(StoreClient client) {
