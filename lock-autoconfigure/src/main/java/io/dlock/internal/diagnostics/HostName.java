@@ -26,7 +26,7 @@ import org.springframework.util.function.SingletonSupplier;
  */
 public final class HostName {
 
-	/** Container runtimes set the first variable, and Windows sets the second. */
+	/** Some shells export the first variable, and Windows sets the second. */
 	private static final List<String> VARIABLES = List.of("HOSTNAME", "COMPUTERNAME");
 
 	private static final Path LINUX_FILE = Path.of("/proc/sys/kernel/hostname");
@@ -48,14 +48,18 @@ public final class HostName {
 	}
 
 	static String find(Map<String, String> environment, Path file, Callable<String> lookup) {
+		// Some deployments set HOSTNAME to a URL that all instances share.
+		String kernelName = read(file);
+		if (!kernelName.isEmpty()) {
+			return kernelName;
+		}
 		for (String variable : VARIABLES) {
 			String value = environment.getOrDefault(variable, "");
 			if (StringUtils.hasText(value)) {
 				return value.strip();
 			}
 		}
-		String content = read(file);
-		return content.isEmpty() ? callWithTimeout(lookup) : content;
+		return callWithTimeout(lookup);
 	}
 
 	private static String read(Path file) {

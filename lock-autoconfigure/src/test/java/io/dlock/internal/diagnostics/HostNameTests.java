@@ -32,14 +32,15 @@ class HostNameTests {
 	}
 
 	@Test
-	void findWhenVariableIsBlankPrefersFileToLookup() throws IOException {
+	void findPrefersKernelToEnvironment() throws IOException {
 		Files.writeString(this.file, "shop-7d9f\n");
-		assertThat(HostName.find(Map.of("HOSTNAME", " "), this.file, () -> "resolved")).isEqualTo("shop-7d9f");
+		assertThat(HostName.find(Map.of("HOSTNAME", "https://shop.example.com"), this.file, () -> "resolved"))
+			.isEqualTo("shop-7d9f");
 	}
 
 	@Test
 	void findWithoutOtherSourcesUsesLookup() {
-		assertThat(HostName.find(Map.of(), this.file, () -> "resolved")).isEqualTo("resolved");
+		assertThat(HostName.find(Map.of("HOSTNAME", " "), this.file, () -> "resolved")).isEqualTo("resolved");
 	}
 
 	@Test
