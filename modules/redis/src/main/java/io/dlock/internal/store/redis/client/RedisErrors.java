@@ -30,6 +30,13 @@ public final class RedisErrors {
 	private static final String OLD_VERSION = "Wrong number of args calling Redis command From Lua"
 			+ "|after non deterministic commands|Error running script.*ERR syntax error|arguments for 'auth'";
 
+	/**
+	 * Matches a timeout during a DNS lookup. Lettuce closes the channel, but reports only
+	 * that it is closed when the lookup ends. A cluster client stops waiting before then.
+	 * A server that closes the channel during the TLS handshake does not count.
+	 */
+	private static final String PENDING_LOOKUP = "Unable to connect to \\S+ (\\S+ClosedChannelException(?!.*SSL/TLS)|Timeout after)";
+
 	/** The first remedy that matches an error applies. */
 	private static final List<Remedy> REMEDIES = List.of(
 			Remedy.always("WRONGPASS|NOAUTH",
@@ -76,8 +83,12 @@ public final class RedisErrors {
 							+ " accepts the HELLO command. If the server uses TLS, set dlock.ssl.enabled to true"),
 			Remedy.always("NoClassDefFoundError|NoSuchMethodError|NoSuchFieldError|AbstractMethodError",
 					"the versions of Lettuce and Netty are probably incompatible. Use those that Spring Boot manages"),
+			Remedy.always(PENDING_LOOKUP,
+					"the DNS lookup or the connection attempt probably took longer than dlock.connect-timeout."
+							+ " Check the name server and the network, or increase that timeout"),
 			Remedy.forSetup("timed out after",
 					"if the application's own Redis client connects, its timeouts may be longer."
+							+ " A slow DNS lookup also counts towards the timeout."
 							+ " Increase dlock.connect-timeout and dlock.command-timeout"));
 
 	private static final Pattern ACCESS_DENIED = Pattern.compile("\\b(WRONGPASS|NOAUTH|NOPERM)\\b");
@@ -129,7 +140,8 @@ public final class RedisErrors {
 
 	/**
 	 * Translates a failure to reconnect. The address, the topology, TLS and the timeouts
-	 * have worked before, so the result gives no advice about them.
+	 * have worked before, so the result gives no advice about them, except that a DNS
+	 * lookup can become slow at any time.
 	 */
 	public static Throwable translateReconnectFailure(Throwable failure) {
 		Throwable cause = unwrap(failure);

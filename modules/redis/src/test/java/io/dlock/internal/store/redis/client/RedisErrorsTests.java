@@ -91,9 +91,28 @@ class RedisErrorsTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "Connection closed prematurely", "Connection reset", "handshake timed out",
+			"Unable to connect to a:1: java.nio.channels.ClosedChannelException: Connection closed while SSL/TLS handshake was in progress",
 			"Connection initialization timed out after 2 second(s)", "it does not monitor a master named 'locks'" })
 	void translateReconnectFailureOmitsSetupAdvice(String error) {
 		assertThat(RedisErrors.translateReconnectFailure(new RedisConnectionException(error))).hasMessage(error);
+	}
+
+	/** If the resolver blocks the event loop, the timeout races with the connection. */
+	@ParameterizedTest
+	@ValueSource(strings = { "java.nio.channels.ClosedChannelException",
+			"Connection initialization timed out after 2 second(s)" })
+	void translateConnectFailureExplainsBlockingDnsLookup(String error) {
+		Throwable failure = new RedisConnectionException("Unable to connect to a:1: " + error);
+		assertThat(RedisErrors.translateConnectFailure(failure, "")).hasMessageContainingAll("DNS lookup",
+				"dlock.connect-timeout");
+	}
+
+	@Test
+	void translateReconnectFailureExplainsSlowDnsLookup() {
+		Throwable failure = new RedisConnectionException(
+				"Unable to connect to a:1: io.netty.channel.StacklessClosedChannelException");
+		assertThat(RedisErrors.translateReconnectFailure(failure)).hasMessageContainingAll("DNS lookup",
+				"dlock.connect-timeout");
 	}
 
 	@Test

@@ -1,0 +1,73 @@
+package io.dlock.autoconfigure;
+
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+import io.dlock.LockRegistry;
+import io.dlock.internal.store.redis.client.HandshakeTimeoutCustomizer;
+import io.lettuce.core.resource.ClientResources;
+import io.netty.resolver.AddressResolver;
+import io.netty.resolver.AddressResolverGroup;
+import io.netty.resolver.InetNameResolver;
+import io.netty.util.concurrent.EventExecutor;
+import io.netty.util.concurrent.Future;
+import io.netty.util.concurrent.Promise;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+
+import static org.assertj.core.api.Assertions.assertThatException;
+import static org.awaitility.Awaitility.await;
+
+/**
+ * Tests for a DNS lookup that takes longer than {@code dlock.connect-timeout}.
+ */
+@Tag("slow")
+@Tag("boot3")
+class SlowDnsTests {
+
+	@ParameterizedTest
+	@ValueSource(strings = { "host=redis.test", "url=rediss://redis.test", "cluster.nodes=redis.test:1",
+			"sentinel.nodes=redis.test:1" })
+	void failureNamesLookupAndTimeout(String address) {
+		new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class))
+			.withBean(RedisConnectionConfiguration.CLIENT_RESOURCES, ClientResources.class,
+					() -> ClientResources.builder()
+						.addressResolverGroup(new SlowResolverGroup())
+						.nettyCustomizer(new HandshakeTimeoutCustomizer())
+						.build(),
+					(definition) -> definition.setDestroyMethodName("shutdown"))
+			.withPropertyValues("dlock.store=redis", "dlock.connect-timeout=100ms", "dlock." + address)
+			.run((context) -> await().untilAsserted(
+					() -> assertThatException().isThrownBy(() -> context.getBean(LockRegistry.class).holder("a"))
+						.withMessageContainingAll("DNS lookup", "dlock.connect-timeout")));
+	}
+
+	private static final class SlowResolverGroup extends AddressResolverGroup<InetSocketAddress> {
+
+		@Override
+		protected AddressResolver<InetSocketAddress> newResolver(EventExecutor executor) {
+			return new InetNameResolver(executor) {
+
+				@Override
+				protected void doResolve(String host, Promise<InetAddress> result) {
+					Future<?> unused = executor.schedule(() -> result.trySuccess(InetAddress.getLoopbackAddress()), 1,
+							TimeUnit.SECONDS);
+				}
+
+				@Override
+				protected void doResolveAll(String host, Promise<List<InetAddress>> result) {
+					throw new UnsupportedOperationException();
+				}
+
+			}.asAddressResolver();
+		}
+
+	}
+
+}
