@@ -134,7 +134,7 @@ public final class DlockAutoConfiguration {
 					: (properties.store() == Store.JDBC) ? "dlock-spring-boot-starter-jdbc"
 							: "dlock-spring-boot-starter";
 			throw DlockProperties.invalid("store", properties.store(),
-					"The libraries for the store are missing. Add " + starter + ", or set dlock.store to memory.");
+					"The libraries for the store are missing. Add " + starter + ".");
 		});
 	}
 

@@ -199,7 +199,7 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 		boolean isDefault = this.store == null && built != Store.MEMORY;
 		throwIf(this.store != built && !isDefault, "store", Objects.toString(this.store, "").toLowerCase(Locale.ROOT),
 				"The store must be the same as when the application was built (" + built.name().toLowerCase(Locale.ROOT)
-						+ "). Restore that value or rebuild the application.");
+						+ "). To use another store, set this property at build time and rebuild the application.");
 		// The store can be auto-detected, so this cannot be validated any earlier.
 		throwIf(built == Store.JDBC && !this.keyPrefix.equals("dlock:"), "key-prefix", this.keyPrefix,
 				"The key prefix applies only to the Redis store. To separate applications in a database, set dlock.jdbc.table-prefix instead.");

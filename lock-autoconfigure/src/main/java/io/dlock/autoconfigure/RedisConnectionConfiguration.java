@@ -139,7 +139,9 @@ class RedisConnectionConfiguration {
 	private LettuceConnectionFactory create(LettuceConnectionFactory application,
 			LettuceClientConfigurationBuilder client, DlockProperties properties) {
 		if (!ConnectionFactories.hasConfiguration(application)) {
-			throw addressRequired("has a LettuceConnectionFactory without an address, such as a mock");
+			String testAdvice = (properties.store() == null) ? " In a test without Redis, set dlock.store to memory."
+					: "";
+			throw addressRequired("has a LettuceConnectionFactory without an address, such as a mock", testAdvice);
 		}
 		if (ConnectionFactories.configuration(application) instanceof RedisStaticMasterReplicaConfiguration) {
 			throw addressRequired("uses a static master/replica configuration, which does not identify the master");
@@ -264,9 +266,12 @@ class RedisConnectionConfiguration {
 	}
 
 	private static RuntimeException addressRequired(String reason) {
-		return DlockProperties.invalid("host", "",
-				"The application " + reason + ". Set dlock.host, dlock.sentinel.nodes or dlock.cluster.nodes."
-						+ " In a test without Redis, set dlock.store to memory.");
+		return addressRequired(reason, "");
+	}
+
+	private static RuntimeException addressRequired(String reason, String furtherAdvice) {
+		return DlockProperties.invalid("host", "", "The application " + reason
+				+ ". Set dlock.host, dlock.sentinel.nodes or dlock.cluster.nodes." + furtherAdvice);
 	}
 
 	/** Fails if a property is set that would be ignored without a dlock address. */

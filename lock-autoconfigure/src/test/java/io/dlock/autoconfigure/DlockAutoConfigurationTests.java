@@ -119,20 +119,19 @@ class DlockAutoConfigurationTests {
 	}
 
 	@Test
-	void startupWithoutStarterRequiresMemoryStore() {
-		withoutModules(RedisLockStore.class, JdbcLockStore.class)
-			.run((context) -> DlockPropertiesTests.assertFailure(context, "'dlock.store'", "dlock-spring-boot-starter ",
-					"dlock-spring-boot-starter-jdbc", "store to memory"));
+	void startupWithoutStarterNamesBothStarters() {
+		withoutModules(RedisLockStore.class, JdbcLockStore.class).run((context) -> DlockPropertiesTests
+			.assertFailure(context, "'dlock.store'", "dlock-spring-boot-starter ", "dlock-spring-boot-starter-jdbc"));
 	}
 
 	@Test
 	void startupWhenModuleOfSelectedStoreIsMissingNamesStarter() {
 		withoutModules(RedisLockStore.class).withPropertyValues("dlock.store=redis")
 			.run((context) -> DlockPropertiesTests.assertFailure(context, "'dlock.store'",
-					"Add dlock-spring-boot-starter,"));
+					"Add dlock-spring-boot-starter."));
 		withoutModules(JdbcLockStore.class).withPropertyValues("dlock.store=jdbc")
 			.run((context) -> DlockPropertiesTests.assertFailure(context, "'dlock.store'",
-					"Add dlock-spring-boot-starter-jdbc,"));
+					"Add dlock-spring-boot-starter-jdbc."));
 	}
 
 	@Test

@@ -11,6 +11,7 @@ import io.dlock.LockRegistry;
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.internal.diagnostics.RedisAddressBeans;
 import io.dlock.internal.store.LockStore;
+import io.dlock.internal.store.jdbc.JdbcLockStore;
 import io.dlock.testing.BootAutoConfiguration;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.ClientOptions.DisconnectedBehavior;
@@ -38,6 +39,7 @@ import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.ssl.SslAutoConfiguration;
 import org.springframework.boot.ssl.SslBundle;
+import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
@@ -275,8 +277,13 @@ class RedisConnectionConfigurationTests {
 		for (String setting : List.of("dlock.enabled=false", NOWHERE, "dlock.store=memory")) {
 			runner.withPropertyValues(setting).run((context) -> assertThat(context).hasNotFailed());
 		}
-		runner.withPropertyValues("spring.data.redis.port=2")
+		runner.withPropertyValues("dlock.store=", "spring.data.redis.port=2")
+			.withClassLoader(new FilteredClassLoader(JdbcLockStore.class))
 			.run((context) -> DlockPropertiesTests.assertFailure(context, "dlock.store to memory"));
+		runner.run((context) -> assertThat(context).getFailure()
+			.rootCause()
+			.hasMessageContaining("such as a mock")
+			.hasMessageNotContaining("memory"));
 	}
 
 	@ParameterizedTest
