@@ -44,8 +44,8 @@ import org.springframework.util.StringUtils;
  * @param replicas the Redis replication properties
  * @param jdbc the JDBC store properties
  * @param fence the fencing properties
- * @param connectTimeout Timeout for establishing a connection to Redis, including its
- * handshake.
+ * @param connectTimeout Timeout for establishing a connection to Redis, including its DNS
+ * lookup and handshake.
  * @param commandTimeout Timeout for a single command or SQL statement sent to the store.
  * @param keyPrefix Prefix for all Redis keys.
  * @param leaderElection the leader election properties
@@ -71,6 +71,16 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	/** A host name, an IPv4 address, or an IPv6 address with at least two colons. */
 	private static final Pattern HOST = Pattern.compile("[^\\s:/@\\[\\]]+|\\w*:\\w*:[\\w:.%]*");
 
+	private static final Pattern BRACKETED_IPV6 = Pattern.compile("\\[(\\p{XDigit}*:){2}[\\w:.%-]*]");
+
+	/** Includes the commas and the semicolon of Chinese and Japanese keyboards. */
+	private static final Pattern SEPARATOR_OR_QUOTE = Pattern.compile("(?U)[\\s,;|\"'\\u3001\\uFF0C\\uFF1B]");
+
+	/**
+	 * Matches {@code [a]} and the first element of {@code [a,b]}, but not {@code [a]b}.
+	 */
+	private static final Pattern BRACKETED_LIST = Pattern.compile("\\[[^]]*]?|\\{[^}]*}?|\\([^)]*\\)?");
+
 	/** Spring Boot binds a placeholder that it cannot resolve as literal text. */
 	static final String UNRESOLVED_PLACEHOLDER = "The value contains an unresolved placeholder."
 			+ " Define the property or environment variable that it refers to.";
@@ -89,6 +99,10 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	 */
 	@Override
 	public void afterPropertiesSet() {
+		checkList("dlock.sentinel.nodes", this.sentinel.nodes());
+		checkList("dlock.cluster.nodes", this.cluster.nodes());
+		checkList("dlock.leader-election.keys", this.leaderElection.keys());
+		checkList("dlock.fence.data-sources", this.fence.dataSources());
 		checkAddress();
 		checkTimes();
 		throwIf(!this.keyPrefix.matches("[^{}\\s\\p{C}]+"), "key-prefix", this.keyPrefix,
@@ -107,6 +121,24 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 				"fence.table", this.fence.table(),
 				"Fencing requires Spring JDBC. Add the dependency spring-boot-starter-jdbc.");
 		checkTable("jdbc.table-prefix", this.jdbc.tablePrefix());
+	}
+
+	/**
+	 * Rejects a list that Spring Boot has not split as intended. It splits only at
+	 * commas, so any other notation becomes part of an element.
+	 */
+	static void checkList(String fullName, List<String> elements) {
+		if (elements.stream().anyMatch(DlockProperties::hasListNotation)) {
+			throw invalidProperty(fullName, String.join(",", elements),
+					"Separate the elements with commas, without brackets or quotes (%s=first,second),"
+						.formatted(fullName) + " or give each element a separate index or YAML list item."
+							+ " An element must not contain whitespace, quotes, ',', ';' or '|'.");
+		}
+	}
+
+	private static boolean hasListNotation(String element) {
+		String text = BRACKETED_IPV6.matcher(element.strip()).replaceAll("host");
+		return SEPARATOR_OR_QUOTE.matcher(text).find() || BRACKETED_LIST.matcher(text).matches();
 	}
 
 	private static void checkTable(String property, @Nullable String table) {
@@ -172,9 +204,13 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	 * look it up and print the original value.
 	 */
 	static InvalidConfigurationPropertyValueException invalid(String name, @Nullable Object value, String reason) {
-		String text = text(value);
+		return invalidProperty("dlock." + name, text(value), reason);
+	}
+
+	private static InvalidConfigurationPropertyValueException invalidProperty(String fullName, String text,
+			String reason) {
 		return new InvalidConfigurationPropertyValueException(
-				"dlock." + name + (text.contains("@") ? " (without credentials)" : ""),
+				fullName + (text.contains("@") ? " (without credentials)" : ""),
 				text.replaceFirst("(?s).*@", "******@"), reason);
 	}
 

@@ -3,6 +3,7 @@ package io.dlock.autoconfigure;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Supplier;
 
 import io.dlock.internal.diagnostics.RedisAddressBeans;
@@ -41,7 +42,10 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.DependsOn;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.RedisClusterConfiguration;
+import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.connection.RedisNode;
+import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 import org.springframework.data.redis.connection.RedisStaticMasterReplicaConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration.LettuceClientConfigurationBuilder;
@@ -146,6 +150,7 @@ class RedisConnectionConfiguration {
 		if (ConnectionFactories.configuration(application) instanceof RedisStaticMasterReplicaConfiguration) {
 			throw addressRequired("uses a static master/replica configuration, which does not identify the master");
 		}
+		checkNodes(ConnectionFactories.configuration(application));
 		LettuceClientConfiguration inherited = application.getClientConfiguration();
 		inherited.getClientName().ifPresent(client::clientName);
 		if (inherited.isUseSsl()) {
@@ -153,6 +158,23 @@ class RedisConnectionConfiguration {
 		}
 		return create(() -> ConnectionFactories.settings(ConnectionFactories.target(application)), client,
 				inherited.getClientOptions().orElseGet(ClientOptions::create), properties);
+	}
+
+	/**
+	 * Rejects an unsplit list, which Spring Boot takes for one host name. The properties
+	 * themselves are not checked, because the application may parse them differently.
+	 */
+	private static void checkNodes(RedisConfiguration application) {
+		if (application instanceof RedisSentinelConfiguration sentinels) {
+			DlockProperties.checkList("spring.data.redis.sentinel.nodes", addresses(sentinels.getSentinels()));
+		}
+		if (application instanceof RedisClusterConfiguration cluster) {
+			DlockProperties.checkList("spring.data.redis.cluster.nodes", addresses(cluster.getClusterNodes()));
+		}
+	}
+
+	private static List<String> addresses(Set<RedisNode> nodes) {
+		return nodes.stream().map((node) -> node.getHost() + ":" + node.getPort()).toList();
 	}
 
 	private LettuceConnectionFactory create(Supplier<Settings> source, LettuceClientConfigurationBuilder client,
@@ -254,6 +276,8 @@ class RedisConnectionConfiguration {
 			throw addressRequired("takes its Redis address from the bean '" + override
 					+ "', which dlock can follow only through a LettuceConnectionFactory");
 		}
+		DlockProperties.checkList("spring.data.redis.sentinel.nodes", settings.sentinel().nodes());
+		DlockProperties.checkList("spring.data.redis.cluster.nodes", settings.cluster().nodes());
 		boolean hasClient = other != null || ClassUtils.isPresent("org.redisson.api.RedissonClient", null);
 		if (hasClient && !settings.hasAddress()) {
 			throw addressRequired("has a Redis client whose address dlock cannot determine");
