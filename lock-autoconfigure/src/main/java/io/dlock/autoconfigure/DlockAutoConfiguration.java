@@ -24,7 +24,6 @@ import io.dlock.internal.store.LockStore;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
-import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.support.DefaultSingletonBeanRegistry;
 import org.springframework.boot.actuate.endpoint.SanitizingFunction;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -72,8 +71,8 @@ public final class DlockAutoConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static PropertyNameValidator dlockPropertyNameValidator(Environment environment) {
-		return new PropertyNameValidator(environment, DlockProperties.class);
+	static PropertyNameValidator dlockPropertyNameValidator() {
+		return new PropertyNameValidator(DlockProperties.class);
 	}
 
 	@Bean
@@ -90,9 +89,8 @@ public final class DlockAutoConfiguration {
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 	@ConditionalOnMissingBean(LockEngine.class)
-	static RegistryDependencyPostProcessor dlockRegistryDependencyPostProcessor(
-			ConfigurableListableBeanFactory beanFactory) {
-		return new RegistryDependencyPostProcessor(beanFactory);
+	static RegistryDependencyPostProcessor dlockRegistryDependencyPostProcessor() {
+		return new RegistryDependencyPostProcessor();
 	}
 
 	@Bean(LockEngine.BEAN_NAME)

@@ -95,8 +95,10 @@ class StarterConventionsTests {
 	void emptySectionIsNotUnknown() {
 		MockEnvironment environment = new MockEnvironment().withProperty("dlock.sentinel", "");
 		ConfigurationPropertySources.attach(environment);
-		PropertyNameValidator validator = new PropertyNameValidator(environment, DlockProperties.class);
-		assertThatNoException().isThrownBy(() -> validator.postProcessBeanFactory(new DefaultListableBeanFactory()));
+		DefaultListableBeanFactory beanFactory = new DefaultListableBeanFactory();
+		beanFactory.registerSingleton(ConfigurableApplicationContext.ENVIRONMENT_BEAN_NAME, environment);
+		PropertyNameValidator validator = new PropertyNameValidator(DlockProperties.class);
+		assertThatNoException().isThrownBy(() -> validator.postProcessBeanFactory(beanFactory));
 	}
 
 	@Test

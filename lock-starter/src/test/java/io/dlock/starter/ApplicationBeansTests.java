@@ -18,7 +18,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * Compares the beans of applications with and without the starter, which must not add,
- * remove or replace any application beans.
+ * remove or replace any application beans, or create them earlier.
  */
 @Tag("starters")
 @Tag("slow")
@@ -69,6 +69,7 @@ class ApplicationBeansTests {
 		assertThat(after.entrySet()).containsExactlyInAnyOrderElementsOf(before.entrySet());
 		assertThat(before.containsKey("customerRepository")).isEqualTo(!description.equals("no database"));
 		assertThat(before.containsKey("redisTemplate")).isEqualTo(description.contains("Redis"));
+		assertThat(before.get("post-processors")).contains("AutoProxyCreator");
 	}
 
 	/** Runs the application without the classpath entries that match a pattern. */

@@ -19,6 +19,7 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyS
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
 import org.springframework.boot.context.properties.source.IterableConfigurationPropertySource;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.env.Environment;
 import org.springframework.core.env.PropertySource;
 import org.springframework.core.env.StandardEnvironment;
@@ -45,12 +46,9 @@ public final class PropertyNameValidator implements BeanFactoryPostProcessor {
 
 	private static final int MAX_EDIT_DISTANCE = 2;
 
-	private final Environment environment;
-
 	private final Map<ConfigurationPropertyName, Class<?>> types = new LinkedHashMap<>();
 
-	public PropertyNameValidator(Environment environment, Class<? extends Record> properties) {
-		this.environment = environment;
+	public PropertyNameValidator(Class<? extends Record> properties) {
 		this.types.put(PREFIX.append("enabled"), Boolean.class);
 		register(PREFIX, properties);
 	}
@@ -67,13 +65,16 @@ public final class PropertyNameValidator implements BeanFactoryPostProcessor {
 
 	@Override
 	public void postProcessBeanFactory(ConfigurableListableBeanFactory beanFactory) {
-		if (!EnabledProperty.isEnabled(this.environment)) {
+		// Injection could create a FactoryBean of the application to check its type.
+		Environment environment = beanFactory.getBean(ConfigurableApplicationContext.ENVIRONMENT_BEAN_NAME,
+				Environment.class);
+		if (!EnabledProperty.isEnabled(environment)) {
 			throw new InvalidConfigurationPropertyValueException("dlock.enabled", "false",
 					"Ahead-of-time processing enabled dlock when the application was built."
 							+ " Remove this property or rebuild the application.");
 		}
 		List<String> unknown = new ArrayList<>();
-		for (ConfigurationPropertySource source : ConfigurationPropertySources.get(this.environment)) {
+		for (ConfigurationPropertySource source : ConfigurationPropertySources.get(environment)) {
 			if (source instanceof IterableConfigurationPropertySource names && !isSystemSource(source)) {
 				names.stream().filter(PREFIX::isAncestorOf).forEach((name) -> {
 					ConfigurationProperty property = source.getConfigurationProperty(name);

@@ -1,14 +1,18 @@
 package io.dlock.internal.lifecycle;
 
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.annotation.WithPermit;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.BeanFactoryAware;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
 
@@ -17,9 +21,9 @@ import org.springframework.beans.factory.config.ConfigurableBeanFactory;
  * not inject it. Spring then destroys the bean and its callers before the registry, so
  * their destruction callbacks can still acquire locks.
  */
-public final class RegistryDependencyPostProcessor implements BeanPostProcessor {
+public final class RegistryDependencyPostProcessor implements BeanPostProcessor, BeanFactoryAware {
 
-	private final ConfigurableBeanFactory beanFactory;
+	private @Nullable ConfigurableBeanFactory beanFactory;
 
 	/**
 	 * Avoids inspecting each instance of a prototype bean. A static cache would retain
@@ -27,8 +31,9 @@ public final class RegistryDependencyPostProcessor implements BeanPostProcessor 
 	 */
 	private final Map<Class<?>, Boolean> lockedTypes = new ConcurrentHashMap<>();
 
-	public RegistryDependencyPostProcessor(ConfigurableBeanFactory beanFactory) {
-		this.beanFactory = beanFactory;
+	@Override
+	public void setBeanFactory(BeanFactory beanFactory) {
+		this.beanFactory = (ConfigurableBeanFactory) beanFactory;
 	}
 
 	@Override
@@ -36,7 +41,7 @@ public final class RegistryDependencyPostProcessor implements BeanPostProcessor 
 		// Only an interface may have the annotation, as with a Spring Data repository.
 		if (hasLockedMethod(AopProxyUtils.ultimateTargetClass(bean))
 				|| Stream.of(bean.getClass().getInterfaces()).anyMatch(this::hasLockedMethod)) {
-			this.beanFactory.registerDependentBean(LockEngine.BEAN_NAME, beanName);
+			Objects.requireNonNull(this.beanFactory).registerDependentBean(LockEngine.BEAN_NAME, beanName);
 		}
 		return bean;
 	}

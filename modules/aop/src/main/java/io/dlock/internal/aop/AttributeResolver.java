@@ -21,7 +21,8 @@ import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.bind.BindResult;
 import org.springframework.boot.context.properties.bind.Binder;
-import org.springframework.context.ApplicationContext;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.core.env.Environment;
 import org.springframework.expression.ParseException;
 import org.springframework.format.datetime.standard.DurationFormatterUtils;
 import org.springframework.util.Assert;
@@ -42,15 +43,18 @@ public final class AttributeResolver {
 
 	private static final Logger logger = LoggerFactory.getLogger(AttributeResolver.class);
 
-	private final ApplicationContext context;
+	private final ConfigurableListableBeanFactory beanFactory;
+
+	private final Environment environment;
 
 	/** The IDs of the methods that are candidates for each display name. */
 	private final Map<String, Set<String>> idsByDisplayName = new ConcurrentHashMap<>();
 
 	private final AtomicBoolean missingApplicationNameLogged = new AtomicBoolean();
 
-	public AttributeResolver(ApplicationContext context) {
-		this.context = context;
+	public AttributeResolver(ConfigurableListableBeanFactory beanFactory) {
+		this.beanFactory = beanFactory;
+		this.environment = beanFactory.getBean(ConfigurableApplicationContext.ENVIRONMENT_BEAN_NAME, Environment.class);
 	}
 
 	/** Returns an ID that is unique among the applications that share a store. */
@@ -61,7 +65,7 @@ public final class AttributeResolver {
 	}
 
 	private String applicationName() {
-		return this.context.getEnvironment().getProperty("spring.application.name", "");
+		return this.environment.getProperty("spring.application.name", "");
 	}
 
 	public void warnIfApplicationNameIsMissing(String defaultId) {
@@ -104,7 +108,7 @@ public final class AttributeResolver {
 		Assert.state(!resolved.isBlank(),
 				() -> "Key '%s' is blank. Give it a value, or omit it to use the default key".formatted(template));
 		try {
-			return new KeyTemplate(resolved, annotationType, method, this.context);
+			return new KeyTemplate(resolved, annotationType, method, this.beanFactory);
 		}
 		catch (ParseException ex) {
 			throw new IllegalStateException(
@@ -136,8 +140,7 @@ public final class AttributeResolver {
 		if (declared != null) {
 			return declared;
 		}
-		BindResult<Duration> configured = Binder.get(this.context.getEnvironment())
-			.bind("dlock.wait-timeout", Duration.class);
+		BindResult<Duration> configured = Binder.get(this.environment).bind("dlock.wait-timeout", Duration.class);
 		return configured.isBound() ? configured.get() : RegistrySettings.DEFAULT_WAIT_TIMEOUT;
 	}
 
@@ -179,8 +182,8 @@ public final class AttributeResolver {
 	 */
 	public String resolve(String attribute, String value) {
 		try {
-			String resolved = Objects.requireNonNullElse(beanFactory().resolveEmbeddedValue(value), "");
-			return this.context.getEnvironment().resolveRequiredPlaceholders(resolved);
+			String resolved = Objects.requireNonNullElse(this.beanFactory.resolveEmbeddedValue(value), "");
+			return this.environment.resolveRequiredPlaceholders(resolved);
 		}
 		catch (IllegalArgumentException ex) {
 			throw new IllegalStateException("%s could not be resolved: %s".formatted(attribute, ex.getMessage()), ex);
@@ -208,7 +211,7 @@ public final class AttributeResolver {
 	}
 
 	public ConfigurableListableBeanFactory beanFactory() {
-		return (ConfigurableListableBeanFactory) this.context.getAutowireCapableBeanFactory();
+		return this.beanFactory;
 	}
 
 }

@@ -27,7 +27,6 @@ import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.aop.support.Pointcuts;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.support.AbstractBeanDefinition;
-import org.springframework.context.ApplicationContext;
 import org.springframework.core.Ordered;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.function.SingletonSupplier;
@@ -42,8 +41,6 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 
 	/** The order of this post-processor. */
 	public static final int ORDER = Ordered.HIGHEST_PRECEDENCE + 1;
-
-	private final ApplicationContext context;
 
 	private final LockAttributeSource lockSource;
 
@@ -62,12 +59,11 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 	 * @param interceptors the interceptors of the annotations other than {@link WithLock}
 	 * and {@link WithPermit}
 	 */
-	public LockAnnotationBeanPostProcessor(ApplicationContext context, LockAttributeSource attributeSource,
-			Supplier<InternalRegistry> registry, Supplier<ObservationRegistry> observationRegistry,
-			Supplier<ReactiveAdvice> reactiveAdvice, LockInterceptor... interceptors) {
+	public LockAnnotationBeanPostProcessor(LockAttributeSource attributeSource, Supplier<InternalRegistry> registry,
+			Supplier<ObservationRegistry> observationRegistry, Supplier<ReactiveAdvice> reactiveAdvice,
+			LockInterceptor... interceptors) {
 		setBeforeExistingAdvisors(true);
 		setOrder(ORDER);
-		this.context = context;
 		// Shared by all calls, because it remembers which warnings it has logged.
 		Supplier<ReactiveAdvice> sharedAdvice = SingletonSupplier.of(reactiveAdvice)::obtain;
 		this.lockSource = attributeSource;
@@ -104,7 +100,7 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 	}
 
 	private @Nullable AbstractBeanDefinition findDefinition(String beanName) {
-		var beanFactory = (ConfigurableListableBeanFactory) this.context.getAutowireCapableBeanFactory();
+		ConfigurableListableBeanFactory beanFactory = this.lockSource.beanFactory();
 		return beanFactory.containsBeanDefinition(beanName)
 				? (AbstractBeanDefinition) beanFactory.getMergedBeanDefinition(beanName) : null;
 	}

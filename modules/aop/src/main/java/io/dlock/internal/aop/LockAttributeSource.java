@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.interceptor.ExposeBeanNameAdvisors;
-import org.springframework.context.ApplicationContext;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 
 /**
@@ -40,9 +40,9 @@ public final class LockAttributeSource {
 	 * several, the first matching parser applies. The parser for {@link WithLock} is
 	 * consulted last.
 	 */
-	public LockAttributeSource(ApplicationContext context, LockAnnotationParser... parsers) {
+	public LockAttributeSource(ConfigurableListableBeanFactory beanFactory, LockAnnotationParser... parsers) {
 		this(Stream.concat(Stream.of(parsers), Stream.of(new WithLockAnnotationParser())).toList(),
-				new AttributeResolver(context));
+				new AttributeResolver(beanFactory));
 	}
 
 	private LockAttributeSource(List<LockAnnotationParser> parsers, AttributeResolver resolver) {
@@ -56,6 +56,10 @@ public final class LockAttributeSource {
 	 */
 	LockAttributeSource createPermitSource() {
 		return new LockAttributeSource(List.of(new WithPermitAnnotationParser()), this.resolver);
+	}
+
+	ConfigurableListableBeanFactory beanFactory() {
+		return this.resolver.beanFactory();
 	}
 
 	List<LockAnnotationParser> parsers() {

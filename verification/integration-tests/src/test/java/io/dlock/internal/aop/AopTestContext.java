@@ -61,8 +61,8 @@ public class AopTestContext {
 		this.beans.registerBean(LockAttributeSource.class, this::createAttributeSource);
 		this.beans.registerBean(LockAnnotationBeanPostProcessor.class, () -> {
 			LockAttributeSource source = this.beans.getBean(LockAttributeSource.class);
-			return new LockAnnotationBeanPostProcessor(this.beans, source, this::registry,
-					() -> this.observationLookup.get(), ReactorAdvice::new, createInterceptors(source));
+			return new LockAnnotationBeanPostProcessor(source, this::registry, () -> this.observationLookup.get(),
+					ReactorAdvice::new, createInterceptors(source));
 		});
 		this.beans.registerBean(PreLockCheckPostProcessor.class,
 				() -> new PreLockCheckPostProcessor((call) -> false, ReactorAdvice::new));
@@ -70,7 +70,7 @@ public class AopTestContext {
 	}
 
 	protected LockAttributeSource createAttributeSource() {
-		return new LockAttributeSource(this.beans);
+		return new LockAttributeSource(this.beans.getBeanFactory());
 	}
 
 	protected LockInterceptor[] createInterceptors(LockAttributeSource source) {

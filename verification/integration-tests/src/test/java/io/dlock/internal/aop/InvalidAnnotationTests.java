@@ -244,11 +244,13 @@ class InvalidAnnotationTests {
 
 	private static AnnotationConfigApplicationContext start(Class<?> type, String... properties) {
 		AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext();
-		LockAttributeSource source = JobTestContext.attributeSource(context);
-		JobInterceptor jobs = new JobInterceptor(source, Assertions::fail, new ExecutionClaimer(Assertions::fail),
-				() -> ObservationRegistry.NOOP);
-		context.registerBean(LockAnnotationBeanPostProcessor.class, () -> new LockAnnotationBeanPostProcessor(context,
-				source, Assertions::fail, () -> ObservationRegistry.NOOP, ReactorAdvice::new, jobs));
+		context.registerBean(LockAnnotationBeanPostProcessor.class, () -> {
+			LockAttributeSource source = JobTestContext.attributeSource(context);
+			JobInterceptor jobs = new JobInterceptor(source, Assertions::fail, new ExecutionClaimer(Assertions::fail),
+					() -> ObservationRegistry.NOOP);
+			return new LockAnnotationBeanPostProcessor(source, Assertions::fail, () -> ObservationRegistry.NOOP,
+					ReactorAdvice::new, jobs);
+		});
 		context.registerBean(type);
 		RandomValuePropertySource.addToEnvironment(context.getEnvironment());
 		TestPropertyValues.of(properties).applyTo(context);

@@ -128,8 +128,9 @@ class LockWithPermitTests {
 		GenericApplicationContext beans = new GenericApplicationContext();
 		beans.registerBean(DefaultLockRegistry.class, () -> locks);
 		beans.registerBean(DisposableBean.class, () -> () -> locks.stop(Duration.ZERO, TIMEOUT));
-		beans.registerBean(LockAnnotationBeanPostProcessor.class, () -> new LockAnnotationBeanPostProcessor(beans,
-				new LockAttributeSource(beans), () -> locks, () -> ObservationRegistry.NOOP, ReactorAdvice::new));
+		beans.registerBean(LockAnnotationBeanPostProcessor.class,
+				() -> new LockAnnotationBeanPostProcessor(new LockAttributeSource(beans.getBeanFactory()), () -> locks,
+						() -> ObservationRegistry.NOOP, ReactorAdvice::new));
 		beans.registerBean(Payments.class);
 		beans.refresh();
 		return beans;

@@ -16,7 +16,7 @@ import io.dlock.internal.worker.WorkerAnnotationParser;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationHandler;
 
-import org.springframework.context.ApplicationContext;
+import org.springframework.context.ConfigurableApplicationContext;
 
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.BDDMockito.given;
@@ -45,8 +45,9 @@ public final class JobTestContext extends AopTestContext {
 	}
 
 	/** Returns a source that knows all lock annotations. */
-	public static LockAttributeSource attributeSource(ApplicationContext context) {
-		return new LockAttributeSource(context, new WorkerAnnotationParser(), new JobAnnotationParser());
+	public static LockAttributeSource attributeSource(ConfigurableApplicationContext context) {
+		return new LockAttributeSource(context.getBeanFactory(), new WorkerAnnotationParser(),
+				new JobAnnotationParser());
 	}
 
 	@Override

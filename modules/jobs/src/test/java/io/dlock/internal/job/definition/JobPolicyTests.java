@@ -74,7 +74,7 @@ class JobPolicyTests {
 		try (GenericApplicationContext context = new GenericApplicationContext()) {
 			context.setEnvironment(this.environment);
 			context.refresh();
-			return JobAnnotationParser.parsePolicy(job, new AttributeResolver(context));
+			return JobAnnotationParser.parsePolicy(job, new AttributeResolver(context.getBeanFactory()));
 		}
 	}
 
