@@ -21,6 +21,8 @@ import org.mockito.Answers;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 import static org.mockito.ArgumentMatchers.assertArg;
 import static org.mockito.ArgumentMatchers.contains;
@@ -152,6 +154,35 @@ class JdbcConnectionTests {
 		store.stop();
 		hangingLogin.completeExceptionally(new SQLException("connection failed"));
 		assertThat(Duration.ofNanos(startNanos.get(4) - beganNanos)).isGreaterThan(Duration.ofSeconds(1 + 2 + 3));
+	}
+
+	/** Otherwise each past login would delay the reconnect after a later outage. */
+	@Test
+	void onlyPendingLoginsExtendTheLoginTimeout() throws SQLException {
+		CompletableFuture<Void> response = new CompletableFuture<>();
+		CompletableFuture<Connection> hangingLogin = new CompletableFuture<>();
+		List<Thread> logins = new CopyOnWriteArrayList<>();
+		given(this.dataSource.getConnection()).willAnswer((call) -> {
+			logins.add(Thread.currentThread());
+			response.join();
+			return this.database.getConnection();
+		}).willAnswer((call) -> {
+			logins.add(Thread.currentThread());
+			response.join();
+			throw new SQLException("connect timed out", "08001");
+		}).willAnswer((call) -> hangingLogin.join());
+		// A closed connector reports each timeout without waiting for it.
+		JdbcConnector connector = new JdbcConnector(JdbcStoreFixture.settings(this.dataSource, Duration.ofSeconds(1)),
+				"app:one", () -> true);
+		Throwable timeout = catchThrowable(connector::connect);
+		await().until(() -> logins.size() == 1);
+		connector.backOff(timeout);
+		assertThatThrownBy(connector::connect).hasMessageContaining("after 4000 ms");
+		response.complete(null);
+		await().until(() -> logins.size() == 2 && logins.stream().noneMatch(Thread::isAlive));
+		connector.backOff(timeout);
+		assertThatThrownBy(connector::connect).hasMessageContaining("after 3000 ms");
+		hangingLogin.completeExceptionally(new SQLException("connection failed"));
 	}
 
 	/** For example, the server's directory service is slow to deny the password. */
