@@ -8,7 +8,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
 
 import io.dlock.internal.sql.SqlErrors;
 import io.dlock.internal.store.StoreTimer;
@@ -33,10 +32,10 @@ final class JdbcConnector {
 	 * about every 10 seconds, and at most five are pending. A fixed limit would prevent a
 	 * reconnect forever if the driver never gives up.
 	 */
-	private static final Duration GRACE_PER_PENDING_LOGIN = Duration.ofSeconds(1);
+	private static final Duration EXTRA_TIME_PER_PENDING_LOGIN = Duration.ofSeconds(1);
 
 	/** No command waits for a replacement, so its login may take this much longer. */
-	private static final Duration REPLACEMENT_GRACE_PERIOD = Duration.ofSeconds(5);
+	private static final Duration EXTRA_TIME_FOR_REPLACEMENT = Duration.ofSeconds(5);
 
 	private final JdbcStoreSettings settings;
 
@@ -46,15 +45,14 @@ final class JdbcConnector {
 
 	private final AtomicInteger pendingLogins = new AtomicInteger();
 
-	/** The result of the latest {@link #connect()}. */
-	private volatile CompletableFuture<LockTable> currentAttempt = new CompletableFuture<>();
+	/** Shared by all calls of {@link #connect()}. */
+	private final LoginSeries sessionLogins = new LoginSeries();
 
 	// Only the session thread uses the following fields.
 
 	private Duration backoff = MIN_BACKOFF;
 
-	/** Added to three command timeouts to give the login timeout of the next attempt. */
-	private Duration gracePeriod = MIN_BACKOFF;
+	private boolean lastAttemptTimedOut;
 
 	/**
 	 * Creates a connector.
@@ -70,17 +68,23 @@ final class JdbcConnector {
 	 * Opens a connection for a session that has none. A login that times out may be slow,
 	 * or its host may be gone. It therefore continues alongside the following attempts,
 	 * and the first login that the server accepts or rejects determines the outcome of
-	 * the current attempt.
+	 * the latest attempt.
 	 */
 	VerifiedConnection connect() throws SQLException {
-		this.currentAttempt = new CompletableFuture<>();
-		return verify(loginWithin(this.gracePeriod, () -> this.currentAttempt), true);
+		return verify(attemptLogin(this.sessionLogins, extraLoginTime()), true);
+	}
+
+	private Duration extraLoginTime() {
+		if (this.lastAttemptTimedOut) {
+			return min(EXTRA_TIME_PER_PENDING_LOGIN.multipliedBy(this.pendingLogins.get()), MAX_RECONNECT_DELAY);
+		}
+		// A server that is slow to reject a login should not receive a second one.
+		return this.backoff;
 	}
 
 	/** Opens a connection that will replace a working one. */
 	VerifiedConnection connectReplacement() throws SQLException {
-		CompletableFuture<LockTable> attempt = new CompletableFuture<>();
-		return verify(loginWithin(REPLACEMENT_GRACE_PERIOD, () -> attempt), false);
+		return verify(attemptLogin(new LoginSeries(), EXTRA_TIME_FOR_REPLACEMENT), false);
 	}
 
 	/**
@@ -88,21 +92,19 @@ final class JdbcConnector {
 	 * because the server logs each of them. An unreachable server is retried quickly.
 	 */
 	void backOff(Throwable failure) {
-		if (failure instanceof LoginTimeoutException) {
+		this.lastAttemptTimedOut = failure instanceof LoginTimeoutException;
+		if (this.lastAttemptTimedOut) {
 			// The login may still be accepted or rejected, so the next attempt starts
 			// immediately to receive that result, and the backoff remains as it is.
-			this.gracePeriod = min(GRACE_PER_PENDING_LOGIN.multipliedBy(this.pendingLogins.get()), MAX_RECONNECT_DELAY);
 			return;
 		}
 		await(() -> false, this.backoff);
 		this.backoff = isRejection(failure) ? min(this.backoff.multipliedBy(2), MAX_BACKOFF) : MIN_BACKOFF;
-		// A server that is slow to reject a login should not receive a second one.
-		this.gracePeriod = this.backoff;
 	}
 
 	void resetBackoff() {
 		this.backoff = MIN_BACKOFF;
-		this.gracePeriod = MIN_BACKOFF;
+		this.lastAttemptTimedOut = false;
 	}
 
 	private static boolean isRejection(Throwable failure) {
@@ -130,14 +132,14 @@ final class JdbcConnector {
 	/**
 	 * Logs in on a separate thread, which keeps running if the login hangs. Not every
 	 * driver has a login timeout, and those that do disagree on its unit.
-	 * @param recipient supplies the attempt that receives the server's response
+	 * @param extraTime how much longer than three command timeouts the login may take
 	 */
-	private LockTable loginWithin(Duration gracePeriod, Supplier<CompletableFuture<LockTable>> recipient)
-			throws SQLException {
-		Duration timeout = this.settings.timeout().multipliedBy(3).plus(gracePeriod);
-		CompletableFuture<LockTable> attempt = recipient.get();
+	private LockTable attemptLogin(LoginSeries series, Duration extraTime) throws SQLException {
+		Duration timeout = this.settings.timeout().multipliedBy(3).plus(extraTime);
+		CompletableFuture<LockTable> attempt = new CompletableFuture<>();
+		series.latestAttempt = attempt;
 		Thread caller = Thread.currentThread();
-		StoreTimer.newThread("dlock-login", () -> runLogin(attempt, recipient, caller)).start();
+		StoreTimer.newThread("dlock-login", () -> runLogin(series, attempt, caller)).start();
 		await(attempt::isDone, timeout);
 		// Has no effect if a login has completed the attempt.
 		attempt.completeExceptionally(new LoginTimeoutException(
@@ -153,19 +155,23 @@ final class JdbcConnector {
 		}
 	}
 
-	private void runLogin(CompletableFuture<LockTable> ownAttempt, Supplier<CompletableFuture<LockTable>> recipient,
-			Thread caller) {
+	private void runLogin(LoginSeries series, CompletableFuture<LockTable> attempt, Thread caller) {
 		this.pendingLogins.incrementAndGet();
 		try {
 			LockTable table = login();
-			boolean accepted = recipient.get().complete(table);
+			boolean accepted = series.latestAttempt.complete(table);
 			if (!accepted) {
 				table.close();
 			}
 		}
 		catch (Throwable ex) {
-			// A network error does not end a later attempt, which may reach another host.
-			(isRejection(ex) ? recipient.get() : ownAttempt).completeExceptionally(ex);
+			if (isRejection(ex)) {
+				series.latestAttempt.completeExceptionally(ex);
+			}
+			else {
+				// A later attempt may reach another host despite this network error.
+				attempt.completeExceptionally(ex);
+			}
 		}
 		this.pendingLogins.decrementAndGet();
 		LockSupport.unpark(caller);
@@ -201,6 +207,13 @@ final class JdbcConnector {
 	static void park(long nanos) {
 		LockSupport.parkNanos(nanos);
 		boolean unused = Thread.interrupted();
+	}
+
+	/** Consecutive logins, any of which can complete the latest attempt. */
+	private static final class LoginSeries {
+
+		private volatile CompletableFuture<LockTable> latestAttempt = new CompletableFuture<>();
+
 	}
 
 	/** Reports that the server has neither accepted nor rejected a login yet. */
