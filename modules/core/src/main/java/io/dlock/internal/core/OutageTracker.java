@@ -5,6 +5,7 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.ConcurrentModificationException;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -173,22 +174,18 @@ final class OutageTracker {
 	}
 
 	/**
-	 * Returns the ID for the next attempt. All attempts for one key share an ID.
-	 * Otherwise a grant that replicas did not confirm would make the store report the
-	 * lock as held on the next attempt, which would end the outage.
+	 * Searches for a key that is derived from the instance ID and is stored on the same
+	 * server as the given key.
 	 */
-	private GrantId nextProbeId(Outage outage, GrantId current, long now) {
-		boolean quiet = now - outage.lastFailureAt >= this.settings.ttl().toNanos();
-		if (quiet && outage.trySwitchKey()) {
-			String server = this.store.server(outage.key);
-			for (int i = 0; i < MAX_KEY_CANDIDATES; i++) {
-				String candidate = this.store.instanceId() + ":" + i;
-				if (this.store.server(candidate).equals(server)) {
-					return createProbeId(candidate);
-				}
+	private Optional<String> findInstanceKeyOnServerOf(String key) {
+		String server = this.store.server(key);
+		for (int i = 0; i < MAX_KEY_CANDIDATES; i++) {
+			String candidate = this.store.instanceId() + ":" + i;
+			if (this.store.server(candidate).equals(server)) {
+				return Optional.of(candidate);
 			}
 		}
-		return current;
+		return Optional.empty();
 	}
 
 	/**
@@ -218,9 +215,26 @@ final class OutageTracker {
 				outage.onCredentialsDenied();
 			}
 			warnIfDue(server, outage);
-			GrantId nextId = nextProbeId(outage, probeId, now);
-			this.timer.schedule(RegistrySettings.RETRY_DELAY_NANOS, () -> probe(server, outage, nextId, now));
+			retryProbe(server, outage, probeId, now);
 		});
+	}
+
+	/**
+	 * Schedules the next attempt, and switches its key once no command has failed for a
+	 * TTL. All attempts for one key share an ID. Otherwise a grant that replicas did not
+	 * confirm would make the store report the lock as held on the next attempt, which
+	 * would end the outage.
+	 */
+	private void retryProbe(String server, Outage outage, GrantId probeId, long now) {
+		boolean quiet = now - outage.lastFailureAt >= this.settings.ttl().toNanos();
+		GrantId nextId;
+		if (quiet && outage.trySwitchKey()) {
+			nextId = findInstanceKeyOnServerOf(outage.key).map(this::createProbeId).orElse(probeId);
+		}
+		else {
+			nextId = probeId;
+		}
+		this.timer.schedule(RegistrySettings.RETRY_DELAY_NANOS, () -> probe(server, outage, nextId, now));
 	}
 
 	/**
