@@ -1,5 +1,6 @@
 package io.dlock.internal.reactive;
 
+import java.lang.ref.Reference;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -174,9 +175,17 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 	 * held for one TTL, as it would after a crash.
 	 */
 	private void releaseAfterTtl() {
-		// The actions refer to this object, whose garbage collection would end the wait.
-		this.leasesByKey
-			.forEach((key, lease) -> PinnedLeases.scheduleAfterTtl(lease, () -> release(leasesOf(List.of(key)))));
+		for (Lease lease : this.leasesByKey.values()) {
+			PinnedLeases.scheduleAfterTtl(lease, () -> {
+				try {
+					release(List.of(lease));
+				}
+				finally {
+					// Garbage collection of this object would release the lease early.
+					Reference.reachabilityFence(this);
+				}
+			});
+		}
 	}
 
 	private void complete() {
