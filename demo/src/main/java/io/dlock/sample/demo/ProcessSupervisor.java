@@ -18,7 +18,12 @@ import org.springframework.util.FileSystemUtils;
  */
 final class ProcessSupervisor implements AutoCloseable {
 
-	private static final Executor RESTART_EXECUTOR = CompletableFuture.delayedExecutor(10, TimeUnit.SECONDS);
+	/**
+	 * A restart that waits for {@link #close()} must not block the common pool, whose
+	 * only thread may be needed to complete {@link Process#onExit()} for that method.
+	 */
+	private static final Executor RESTART_EXECUTOR = CompletableFuture.delayedExecutor(10, TimeUnit.SECONDS,
+			(task) -> new Thread(task, "demo-restart").start());
 
 	// All fields are guarded by this, so that no restart can follow the shutdown hook.
 
