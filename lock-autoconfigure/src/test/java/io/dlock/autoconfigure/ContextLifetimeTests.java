@@ -26,6 +26,7 @@ import io.dlock.internal.lifecycle.ContextEventDispatcher;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.testing.NewThreads;
 import io.dlock.testing.RedisServer;
+import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.application.TestApplications;
 import jakarta.annotation.PostConstruct;
 import jakarta.annotation.PreDestroy;
@@ -217,7 +218,7 @@ class ContextLifetimeTests {
 	@EnumSource
 	void leaseFromInitializationStaysValidUntilDestruction(Store store, CapturedOutput output) {
 		runner(store).withBean(LifetimeHolder.class)
-			.run((context) -> CompletableFuture.runAsync(context::close).join());
+			.run((context) -> CompletableFuture.runAsync(context::close, ThreadPerTask.EXECUTOR).join());
 		assertThat(this.journal.entries).containsExactly("valid: true");
 		assertThat(output).doesNotContain("Graceful shutdown is waiting");
 	}

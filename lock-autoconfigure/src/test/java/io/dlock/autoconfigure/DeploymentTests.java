@@ -22,6 +22,7 @@ import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.Permit;
 import io.dlock.event.EventRecorder;
+import io.dlock.testing.ThreadPerTask;
 import jakarta.servlet.Filter;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -123,7 +124,8 @@ class DeploymentTests {
 				Future<?> unused = pool.submit(() -> caller.accept(context.getBean(LockRegistry.class), task));
 				await().until(end::hasQueuedThreads);
 				try {
-					assertThat(CompletableFuture.runAsync(context::close)).succeedsWithin(Duration.ofSeconds(20));
+					assertThat(CompletableFuture.runAsync(context::close, ThreadPerTask.EXECUTOR))
+						.succeedsWithin(Duration.ofSeconds(20));
 				}
 				finally {
 					end.release();

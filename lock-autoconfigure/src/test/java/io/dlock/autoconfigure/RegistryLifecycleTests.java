@@ -15,6 +15,7 @@ import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.lifecycle.RegistryLifecycle;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.testing.NewThreads;
+import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.application.TestApplication;
 import io.dlock.testing.application.TestApplications;
 import org.awaitility.Awaitility;
@@ -89,7 +90,7 @@ class RegistryLifecycleTests {
 		TestApplication application = run(ContendingRunner.class);
 		CompletableFuture<Void> proceed = new CompletableFuture<>();
 		CompletableFuture<String> result = start(work, application, proceed);
-		CompletableFuture<Void> closed = CompletableFuture.runAsync(application::close);
+		CompletableFuture<Void> closed = CompletableFuture.runAsync(application::close, ThreadPerTask.EXECUTOR);
 		Awaitility.await().during(Duration.ofMillis(200)).until(() -> !closed.isDone());
 		proceed.complete(null);
 		assertThat(result).succeedsWithin(Duration.ofSeconds(20)).isEqualTo("valid: true");
@@ -142,19 +143,21 @@ class RegistryLifecycleTests {
 			CompletableFuture<Void> proceed) {
 		DistributedLock lock = application.locks().obtain("adm");
 		CompletableFuture<String> result = switch (work) {
-			case CALL -> CompletableFuture.supplyAsync(() -> lock.call(() -> end(proceed, lock.currentLease())));
+			case CALL -> CompletableFuture.supplyAsync(() -> lock.call(() -> end(proceed, lock.currentLease())),
+					ThreadPerTask.EXECUTOR);
 			case LEASE -> CompletableFuture.supplyAsync(() -> {
 				try (Lease lease = lock.tryAcquire().orElseThrow()) {
 					return end(proceed, lease);
 				}
-			});
+			}, ThreadPerTask.EXECUTOR);
 			case FUTURE -> lock.acquireAsync().thenApplyAsync((lease) -> {
 				String end = end(proceed, lease);
 				lease.close();
 				return end;
-			});
+			}, ThreadPerTask.EXECUTOR);
 		};
-		application.events().await("Acquired adm");
+		// The event is published before the work starts, so wait for the work itself.
+		Awaitility.await().until(() -> proceed.getNumberOfDependents() > 0);
 		return result;
 	}
 

@@ -10,6 +10,7 @@ import io.dlock.LockRegistry;
 import io.dlock.LockTimeoutException;
 import io.dlock.internal.core.InstanceStatus.AwaitedLock;
 import io.dlock.internal.testsupport.InMemoryLocks;
+import io.dlock.testing.ThreadPerTask;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -63,9 +64,7 @@ class WaitTimeoutTests {
 	}
 
 	private static List<CompletableFuture<Void>> start(Runnable... calls) {
-		return Stream.of(calls)
-			.map((call) -> CompletableFuture.runAsync(call, (task) -> new Thread(task).start()))
-			.toList();
+		return Stream.of(calls).map((call) -> CompletableFuture.runAsync(call, ThreadPerTask.EXECUTOR)).toList();
 	}
 
 }

@@ -2,7 +2,6 @@ package io.dlock.documentation;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -11,6 +10,7 @@ import io.dlock.LockRegistry;
 import io.dlock.StaleLockException;
 import io.dlock.recipes.LockDataSourceConfiguration;
 import io.dlock.testing.DatabaseServer;
+import io.dlock.testing.ThreadPerTask;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -38,8 +38,6 @@ class PgBouncerRecipeTests {
 
 	/** PgBouncer's default, which the default pools of two instances fill exactly. */
 	private static final int PROXY_POOL_SIZE = 20;
-
-	private static final Executor THREADS = (task) -> new Thread(task).start();
 
 	@AutoClose
 	private static ConfigurableApplicationContext first;
@@ -86,7 +84,8 @@ class PgBouncerRecipeTests {
 		try (Lease blocking = locks(first).obtain("account:1").acquire()) {
 			deposits = IntStream.range(0, PROXY_POOL_SIZE)
 				.mapToObj((i) -> (i % 2 == 0) ? first : second)
-				.map((instance) -> CompletableFuture.runAsync(() -> lockAndDepositInTransaction(instance), THREADS))
+				.map((instance) -> CompletableFuture.runAsync(() -> lockAndDepositInTransaction(instance),
+						ThreadPerTask.EXECUTOR))
 				.toList();
 			await().until(() -> server.queryForInt(
 					"SELECT count(*) FROM pg_stat_activity WHERE state = 'idle in transaction'") == PROXY_POOL_SIZE);
@@ -109,7 +108,7 @@ class PgBouncerRecipeTests {
 	void staleHolderCannotCommitAfterTheNextHolder() {
 		Runnable staleDeposit = () -> {
 			int balance = balance(first, 2);
-			CompletableFuture.runAsync(PgBouncerRecipeTests::takeOverAndDeposit, THREADS).join();
+			CompletableFuture.runAsync(PgBouncerRecipeTests::takeOverAndDeposit, ThreadPerTask.EXECUTOR).join();
 			setBalance(first, 2, balance + 1);
 		};
 		assertThatExceptionOfType(StaleLockException.class)

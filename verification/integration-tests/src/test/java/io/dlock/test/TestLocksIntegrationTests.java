@@ -7,6 +7,7 @@ import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.testing.BootAutoConfiguration;
 import io.dlock.testing.ImportBootAutoConfiguration;
+import io.dlock.testing.ThreadPerTask;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 
@@ -74,7 +75,7 @@ class TestLocksIntegrationTests {
 		DistributedLock lock = this.registry.obtain("orders");
 		lock.run(() -> {
 		});
-		assertThat(CompletableFuture.supplyAsync(lock::tryAcquire).join()).isPresent();
+		assertThat(CompletableFuture.supplyAsync(lock::tryAcquire, ThreadPerTask.EXECUTOR).join()).isPresent();
 	}
 
 	@Configuration(proxyBeanMethods = false)

@@ -10,6 +10,7 @@ import java.util.function.Consumer;
 
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SentinelSet;
+import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.Timing;
 import io.dlock.testing.application.TestApplications;
 import org.junit.jupiter.api.Tag;
@@ -128,7 +129,8 @@ class PlannedFailoverTests {
 			await().until(load.start()::isWorking);
 			for (int i = 0; i < FAILOVERS; i++) {
 				load.takeLongestPauseMillis();
-				CompletableFuture<Void> replaced = CompletableFuture.runAsync(() -> failover.accept(set));
+				CompletableFuture<Void> replaced = CompletableFuture.runAsync(() -> failover.accept(set),
+						ThreadPerTask.EXECUTOR);
 				Timing.sleep(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1200)));
 				try (FailoverLoad.Instance newcomer = load.start()) {
 					Timing.await(replaced);

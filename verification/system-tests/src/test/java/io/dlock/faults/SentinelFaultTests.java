@@ -12,6 +12,7 @@ import io.dlock.testing.PortAllocator;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SentinelSet;
 import io.dlock.testing.TcpProxy;
+import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.application.TestApplication;
 import io.dlock.testing.application.TestApplications;
 import org.junit.jupiter.api.Tag;
@@ -113,7 +114,8 @@ class SentinelFaultTests {
 		Duration ttl = Duration.ofSeconds(8);
 		Lease lease = node.lock("held", ttl).acquire();
 		RedisServer former = set.currentMaster();
-		CompletableFuture<RedisServer> replaced = CompletableFuture.supplyAsync(set::replaceMaster);
+		CompletableFuture<RedisServer> replaced = CompletableFuture.supplyAsync(set::replaceMaster,
+				ThreadPerTask.EXECUTOR);
 		while (!replaced.isDone() || (!replaced.isCompletedExceptionally() && isMaster(former))) {
 			node.lock("orders", ttl).tryAcquire(TTL).orElseThrow().close();
 		}

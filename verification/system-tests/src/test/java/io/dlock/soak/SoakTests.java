@@ -18,6 +18,7 @@ import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisCluster;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SentinelSet;
+import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.Timing;
 import io.dlock.testing.application.TestApplications;
 import org.junit.jupiter.api.Tag;
@@ -109,7 +110,8 @@ class SoakTests {
 			.get(0)
 			.cli("SENTINEL", "GET-MASTER-ADDR-BY-NAME", set.masterName());
 		String formerPort = "\n" + set.currentMaster().port();
-		CompletableFuture<RedisServer> replaced = CompletableFuture.supplyAsync(set::replaceMaster);
+		CompletableFuture<RedisServer> replaced = CompletableFuture.supplyAsync(set::replaceMaster,
+				ThreadPerTask.EXECUTOR);
 		await("another master").until(announced, (address) -> !address.endsWith(formerPort));
 		long switchedAt = System.nanoTime();
 		replaced.join();

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 
+import io.dlock.testing.ThreadPerTask;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -26,7 +27,7 @@ class DeferredActionsTests {
 		CompletableFuture<Void> drained = CompletableFuture.runAsync(() -> this.guard.defer(() -> {
 			draining.complete(null);
 			deferred.join();
-		}));
+		}), ThreadPerTask.EXECUTOR);
 		draining.join();
 		this.guard.withLock(() -> {
 			this.guard.withLock(() -> defer("action"));

@@ -13,6 +13,7 @@ import io.dlock.LossReason;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.internal.store.LockStore;
+import io.dlock.testing.ThreadPerTask;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -202,7 +203,8 @@ class HandoverAndLossTests {
 			boolean redelivered = event instanceof LockLostEvent lost && lost.isRedelivered();
 			received.add(event.getClass().getSimpleName() + (redelivered ? " redelivered" : ""));
 		})) {
-			CompletableFuture<Void> holder = CompletableFuture.runAsync(locks.registry().obtain("a")::lock);
+			CompletableFuture<Void> holder = CompletableFuture.runAsync(locks.registry().obtain("a")::lock,
+					ThreadPerTask.EXECUTOR);
 			blocked.join();
 			assertThat(Operator.revoke(locks.registry(), "a")).isPresent();
 			await().until(() -> !received.isEmpty());

@@ -10,6 +10,7 @@ import io.dlock.LockRegistryClosedException;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockEvent;
 import io.dlock.internal.store.memory.InMemoryLockStore;
+import io.dlock.testing.ThreadPerTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -86,7 +87,8 @@ class LeaderShutdownTests {
 	}
 
 	private CompletableFuture<Void> stopInBackground() {
-		return CompletableFuture.runAsync(() -> this.registry.stop(Duration.ofHours(1), STEP_TIMEOUT));
+		return CompletableFuture.runAsync(() -> this.registry.stop(Duration.ofHours(1), STEP_TIMEOUT),
+				ThreadPerTask.EXECUTOR);
 	}
 
 	private void onEvent(LockEvent event) {

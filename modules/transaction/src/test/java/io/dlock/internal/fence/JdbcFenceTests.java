@@ -15,6 +15,7 @@ import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.SchemaScripts;
+import io.dlock.testing.ThreadPerTask;
 import org.h2.jdbcx.JdbcDataSource;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -137,7 +138,7 @@ class JdbcFenceTests {
 			catch (SQLException ex) {
 				throw new CompletionException(ex);
 			}
-		})).toArray(CompletableFuture[]::new)).join();
+		}, ThreadPerTask.EXECUTOR)).toArray(CompletableFuture[]::new)).join();
 		assertThat(this.jdbc.queryForObject("SELECT version - token FROM dlock_fence", Long.class)).isEqualTo(2);
 	}
 

@@ -16,6 +16,7 @@ import io.dlock.context.CurrentLock;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.Operator;
 import io.dlock.internal.testsupport.InMemoryLocks;
+import io.dlock.testing.ThreadPerTask;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -83,7 +84,7 @@ class LostLockTests {
 			await().until(() -> this.locks.describe(10).awaited().stream().anyMatch((lock) -> lock.key().equals("z")));
 			this.testLocks.expire("work");
 			last.close();
-		});
+		}, ThreadPerTask.EXECUTOR);
 		AtomicBoolean ran = new AtomicBoolean();
 		assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> inTransaction(Propagation.REQUIRED, () -> {
 			try (LeaseGroup group = this.locks.acquireAll(Duration.ofHours(1), "work", "z")) {
@@ -247,7 +248,7 @@ class LostLockTests {
 
 	/** Causes the loss from another thread, outside the transaction. */
 	private void lose(Loss loss) {
-		CompletableFuture.runAsync(() -> loss.trigger(this.testLocks, this.locks)).join();
+		CompletableFuture.runAsync(() -> loss.trigger(this.testLocks, this.locks), ThreadPerTask.EXECUTOR).join();
 		Awaitility.await().until(() -> this.locks.leases().isEmpty());
 	}
 

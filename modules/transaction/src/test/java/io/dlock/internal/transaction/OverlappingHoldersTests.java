@@ -18,6 +18,7 @@ import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.SchemaScripts;
+import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.Timing;
 import org.junit.jupiter.api.Test;
 
@@ -60,7 +61,7 @@ class OverlappingHoldersTests {
 			CompletableFuture
 				.allOf(IntStream.range(0, INSTANCES)
 					.mapToObj((i) -> CompletableFuture.runAsync(() -> new Instance(i, database, fence).pay(),
-							(task) -> new Thread(task).start()))
+							ThreadPerTask.EXECUTOR))
 					.toArray(CompletableFuture[]::new))
 				.join();
 			assertThat(server.queryForInt("SELECT balance FROM account")).isEqualTo(this.paid.get());

@@ -18,6 +18,7 @@ import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.SchemaScripts;
+import io.dlock.testing.ThreadPerTask;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -186,7 +187,7 @@ class SharedLockTransactionTests {
 	}
 
 	private static void concurrently(Runnable work) {
-		CompletableFuture.runAsync(work, (task) -> new Thread(task).start()).join();
+		CompletableFuture.runAsync(work, ThreadPerTask.EXECUTOR).join();
 	}
 
 	private static int entries() {

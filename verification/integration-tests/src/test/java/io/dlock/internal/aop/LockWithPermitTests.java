@@ -21,6 +21,7 @@ import io.dlock.internal.reactive.ReactorAdvice;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.reactive.ReactiveLocks;
+import io.dlock.testing.ThreadPerTask;
 import io.micrometer.observation.ObservationRegistry;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -101,8 +102,8 @@ class LockWithPermitTests {
 					locksOfOne.obtainSemaphore("provider", 1), reactive, response::join);
 			await().until(() -> isWaiting(locksOfOne, "provider"));
 			CompletableFuture<String> second = CompletableFuture.completedFuture(two.getBean(Payments.class))
-				.thenComposeAsync(
-						(payments) -> pay(payments, providerOfTwo, reactive, () -> CurrentLock.lease().key()));
+				.thenComposeAsync((payments) -> pay(payments, providerOfTwo, reactive, () -> CurrentLock.lease().key()),
+						ThreadPerTask.EXECUTOR);
 			await().until(() -> isWaiting(locksOfTwo, "order"));
 			assertThat(response.getNumberOfDependents()).isZero();
 			taken.close();
@@ -177,7 +178,7 @@ class LockWithPermitTests {
 		CompletableFuture<String> future(DistributedSemaphore provider, Supplier<String> work) {
 			Lease lease = CurrentLock.lease();
 			return CompletableFuture.supplyAsync(() -> lease.call(() -> provider.call(work::get)),
-					(task) -> new Thread(task).start());
+					ThreadPerTask.EXECUTOR);
 		}
 
 		@WithLock("order")

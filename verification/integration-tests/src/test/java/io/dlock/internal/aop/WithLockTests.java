@@ -20,6 +20,7 @@ import io.dlock.annotation.WithLock;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.aop.MethodLockContract.BlockingWork;
 import io.dlock.internal.aop.ResultType.Methods;
+import io.dlock.testing.ThreadPerTask;
 import org.assertj.core.api.Assertions;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
@@ -185,7 +186,7 @@ class WithLockTests extends MethodLockContract {
 		CompletableFuture<String> work = new CompletableFuture<>();
 		CompletableFuture<Void> call = CompletableFuture.runAsync(() -> {
 			CompletableFuture<?> unused = this.severalKeys.given(work);
-		});
+		}, ThreadPerTask.EXECUTOR);
 		awaitWaiters("b", 1);
 		this.context.locks.advance(Duration.ofMinutes(1));
 		other.close();

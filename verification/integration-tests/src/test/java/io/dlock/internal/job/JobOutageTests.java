@@ -17,6 +17,7 @@ import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
+import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.Timing;
 import io.dlock.testing.application.TestApplication;
 import io.dlock.testing.application.TestApplications;
@@ -146,7 +147,7 @@ class JobOutageTests {
 		Timing.sleep(LONG_OUTAGE);
 		this.work.hang.release();
 		this.observerProxy.resume();
-		CompletableFuture<Void> shutdown = CompletableFuture.runAsync(this.runner::close);
+		CompletableFuture<Void> shutdown = CompletableFuture.runAsync(this.runner::close, ThreadPerTask.EXECUTOR);
 		Timing.sleep(Duration.ofSeconds(3));
 		this.runnerProxy.resume();
 		shutdown.join();

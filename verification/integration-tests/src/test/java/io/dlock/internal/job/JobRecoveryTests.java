@@ -26,6 +26,7 @@ import io.dlock.internal.job.history.ExecutionRecord;
 import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.internal.job.operations.JobPoller;
 import io.dlock.internal.job.operations.JobReport;
+import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.Timing;
 import io.dlock.testing.application.TestApplication;
 import io.dlock.testing.application.TestScheduling;
@@ -301,7 +302,8 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	void manualRunWhenAsyncExecutorIsBusyIsWithdrawn() {
 		TestApplication node = start(AsyncJob.class, BusyExecutor.class);
 		JobOperations jobs = node.bean(JobOperations.class);
-		CompletableFuture<?> first = CompletableFuture.runAsync(() -> jobs.start("async", "user 'ann'"));
+		CompletableFuture<?> first = CompletableFuture.runAsync(() -> jobs.start("async", "user 'ann'"),
+				ThreadPerTask.EXECUTOR);
 		Queue<Runnable> waiting = node.bean(BusyExecutor.class).waiting;
 		await().until(() -> waiting.size() == 1);
 		assertThatThrownBy(() -> jobs.start("async", "user 'ann'")).hasMessageContaining("did not start within");
@@ -315,7 +317,7 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	void blockingApplicationRunnerDoesNotPreventCatchUp(CapturedOutput output) {
 		recordSuccess("yearly", YEARLY);
 		CompletableFuture<?> start = CompletableFuture
-			.runAsync(() -> start(YearlyJob.class, BlockingRunner.class, Worker.class));
+			.runAsync(() -> start(YearlyJob.class, BlockingRunner.class, Worker.class), ThreadPerTask.EXECUTOR);
 		await().atMost(Duration.ofMinutes(1)).until(() -> this.executions.of("yearly").size() == 1);
 		assertThat(output).containsOnlyOnce("will not start until all application runners have completed: [feed]");
 		BlockingRunner.END.countDown();

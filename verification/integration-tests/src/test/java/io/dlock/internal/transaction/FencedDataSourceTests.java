@@ -26,6 +26,7 @@ import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.ImportBootAutoConfiguration;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SchemaScripts;
+import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.application.TestApplication;
 import org.awaitility.Awaitility;
 import org.h2.jdbcx.JdbcDataSource;
@@ -429,7 +430,7 @@ class FencedDataSourceTests {
 					return CompletableFuture.supplyAsync(() -> {
 						tenant.set(current);
 						return database.update("UPDATE dlock_fence SET token = 1, version = version + 1");
-					}).join();
+					}, ThreadPerTask.EXECUTOR).join();
 				})));
 	}
 

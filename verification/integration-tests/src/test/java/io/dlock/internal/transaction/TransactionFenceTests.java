@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import io.dlock.StaleLockException;
 import io.dlock.internal.fence.TransactionFence;
 import io.dlock.testing.DatabaseServer;
+import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.Timing;
 import io.dlock.testing.application.TestApplication;
 import io.dlock.testing.application.TestApplicationProcess;
@@ -124,7 +125,8 @@ class TransactionFenceTests {
 			transaction.executeWithoutResult((status) -> {
 				invoices.countUnderLocks(5);
 				if (concurrentCommit) {
-					CompletableFuture.runAsync(() -> invoices.sendUnderLock(order, false)).join();
+					CompletableFuture.runAsync(() -> invoices.sendUnderLock(order, false), ThreadPerTask.EXECUTOR)
+						.join();
 				}
 				invoices.lockAndSend(order, false);
 			});

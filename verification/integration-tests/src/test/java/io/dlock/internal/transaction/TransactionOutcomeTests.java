@@ -17,6 +17,7 @@ import io.dlock.internal.transaction.TransactionalApplication.Manager;
 import io.dlock.internal.transaction.TransactionalApplication.Service;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.SchemaScripts;
+import io.dlock.testing.ThreadPerTask;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import org.jspecify.annotations.Nullable;
@@ -338,7 +339,7 @@ class TransactionOutcomeTests {
 	}
 
 	private static void onNewThread(Runnable work) {
-		CompletableFuture.runAsync(work, (task) -> new Thread(task).start()).join();
+		CompletableFuture.runAsync(work, ThreadPerTask.EXECUTOR).join();
 	}
 
 	/** The transaction in which Spring runs the locked method. */

@@ -28,6 +28,7 @@ import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.reactive.ReactiveLocks;
 import io.dlock.testing.EnableRetries;
 import io.dlock.testing.RetryOnConflict;
+import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.Timing;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
@@ -328,7 +329,7 @@ class TransactionTests {
 				() -> template(this.transactionManager, Propagation.NOT_SUPPORTED)
 					.executeWithoutResult((status) -> waiting.run()));
 		List<CompletableFuture<Void>> threads = waits.stream()
-			.map((wait) -> CompletableFuture.runAsync(() -> inTransaction(wait), (task) -> new Thread(task).start()))
+			.map((wait) -> CompletableFuture.runAsync(() -> inTransaction(wait), ThreadPerTask.EXECUTOR))
 			.toList();
 		assertThat(threads).allSatisfy((thread) -> assertThat(thread).failsWithin(TIMEOUT)
 			.withThrowableThat()
@@ -713,7 +714,7 @@ class TransactionTests {
 
 	/** Runs an action on another thread, outside the transaction. */
 	private static void onOtherThread(Runnable work) {
-		CompletableFuture.runAsync(work).join();
+		CompletableFuture.runAsync(work, ThreadPerTask.EXECUTOR).join();
 	}
 
 	private static void beforeCommit(Runnable work) {
@@ -871,7 +872,7 @@ class TransactionTests {
 
 		@WithLock("work")
 		CompletableFuture<String> inBackground() {
-			return CompletableFuture.supplyAsync(() -> "done");
+			return CompletableFuture.supplyAsync(() -> "done", ThreadPerTask.EXECUTOR);
 		}
 
 	}

@@ -30,6 +30,7 @@ import io.dlock.internal.sql.RowId;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SchemaScripts;
+import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.application.TestApplication;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
@@ -634,7 +635,7 @@ class TransactionTransparencyTests {
 	private static void inParallel(int threads, IntConsumer task) {
 		CompletableFuture
 			.allOf(IntStream.range(0, threads)
-				.mapToObj((i) -> CompletableFuture.runAsync(() -> task.accept(i), (work) -> new Thread(work).start()))
+				.mapToObj((i) -> CompletableFuture.runAsync(() -> task.accept(i), ThreadPerTask.EXECUTOR))
 				.toArray(CompletableFuture[]::new))
 			.join();
 	}

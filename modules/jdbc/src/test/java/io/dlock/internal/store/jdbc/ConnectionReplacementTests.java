@@ -20,6 +20,7 @@ import io.dlock.internal.sql.SchemaInitializationMode;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.SchemaScripts;
+import io.dlock.testing.ThreadPerTask;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -402,7 +403,7 @@ class ConnectionReplacementTests {
 							return holders.decrementAndGet();
 						});
 					}
-				}, (task) -> new Thread(task).start()));
+				}, ThreadPerTask.EXECUTOR));
 			}
 			workers.forEach(CompletableFuture::join);
 			await().until(() -> route.openConnections() == registries.size());

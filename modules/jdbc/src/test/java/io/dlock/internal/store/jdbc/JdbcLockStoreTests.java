@@ -9,7 +9,6 @@ import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
@@ -29,6 +28,7 @@ import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreClient;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.testing.DatabaseServer;
+import io.dlock.testing.ThreadPerTask;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Nested;
@@ -498,12 +498,10 @@ class JdbcLockStoreTests {
 		@Test
 		@Tag("slow")
 		void abandonedStatementIsDetected() throws SQLException {
-			// On JDK 25 with two cores, the common pool runs one task at a time.
-			Executor threads = (task) -> new Thread(task).start();
 			CompletableFuture<Void> unrelated = CompletableFuture
-				.runAsync(() -> SERVER.execute("SELECT SLEEP(9) AS dlock_locks"), threads);
+				.runAsync(() -> SERVER.execute("SELECT SLEEP(9) AS dlock_locks"), ThreadPerTask.EXECUTOR);
 			CompletableFuture<Void> abandoned = CompletableFuture
-				.runAsync(() -> SERVER.execute("SELECT SLEEP(3) /* dlock app:four */"), threads);
+				.runAsync(() -> SERVER.execute("SELECT SLEEP(3) /* dlock app:four */"), ThreadPerTask.EXECUTOR);
 			try (LockTable table = new LockTable(this.store.database.getDataSource().getConnection(), "dlock_locks",
 					"app:four")) {
 				await().untilAsserted(

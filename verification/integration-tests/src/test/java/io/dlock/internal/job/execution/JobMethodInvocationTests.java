@@ -23,6 +23,7 @@ import io.dlock.internal.core.LeaseControl;
 import io.dlock.internal.job.JobTestContext;
 import io.dlock.internal.job.history.ExecutionRecord;
 import io.dlock.internal.job.history.ExecutionRecord.State;
+import io.dlock.testing.ThreadPerTask;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -113,7 +114,7 @@ class JobMethodInvocationTests {
 			CompletableFuture<Void> loss = CompletableFuture.runAsync(() -> {
 				inJob.join();
 				expireLock();
-			});
+			}, ThreadPerTask.EXECUTOR);
 			try {
 				this.jobs.run(() -> inJob.complete(null));
 			}
@@ -333,7 +334,7 @@ class JobMethodInvocationTests {
 				assertThatExceptionOfType(InterruptedException.class).isThrownBy(outer::call);
 			}));
 			assertThat(Thread.currentThread().isInterrupted()).isFalse();
-		});
+		}, ThreadPerTask.EXECUTOR);
 		inner.awaitStart();
 		this.context.stop();
 		assertThat(result).succeedsWithin(TIMEOUT);

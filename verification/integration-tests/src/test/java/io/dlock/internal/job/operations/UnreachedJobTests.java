@@ -11,6 +11,7 @@ import java.util.function.Consumer;
 
 import io.dlock.annotation.SingletonJob;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
+import io.dlock.testing.ThreadPerTask;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -60,7 +61,8 @@ class UnreachedJobTests {
 	void taskThatMovesCallToAnotherThreadIsNotRepeatedAndWarnsOnce(CapturedOutput output) {
 		this.runner.run((context) -> {
 			failFirstExecution();
-			context.getBean(ReportSchedule.class).wrapper = (job) -> CompletableFuture.runAsync(job).join();
+			context.getBean(ReportSchedule.class).wrapper = (
+					job) -> CompletableFuture.runAsync(job, ThreadPerTask.EXECUTOR).join();
 			for (int day = 0; day < 2; day++) {
 				this.scheduler.task.run();
 				assertThat(countChecks(context, Runnable::run)).isZero();
