@@ -55,6 +55,11 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - name: Install servers
         run: sudo .ci/install
+      # The partition and packet-loss tests need user namespaces, which Ubuntu restricts. A stage fails if it skips them.
+      - name: Allow user namespaces
+        run: |
+          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+          unshare --map-root-user --net true
       - name: Run the stage
         run: .ci/run "$STAGE"
         env:
