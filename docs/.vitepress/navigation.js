@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { FILES, GROUP_ID, ROOT } from './project.js'
 
 const SECTIONS = {
-  Learn: ['getting-started', 'concepts', 'guarantees', 'limitations'],
+  Learn: ['getting-started', 'concepts', 'guarantees'],
   Use: ['jobs', 'recipes', 'locks', 'semaphores', 'listeners', 'leader-election', 'reactive', 'events', 'testing'],
   Operate: [
     'operations/checklist',
@@ -16,7 +16,7 @@ const SECTIONS = {
     'operations/troubleshooting',
     'operations/native-images'
   ],
-  Reference: ['reference/properties', 'reference/meters', 'reference/endpoint', 'reference/compatibility'],
+  Reference: ['reference/properties', 'reference/meters', 'reference/endpoint', 'limitations', 'reference/compatibility'],
   Migrate: ['migrate/from-shedlock', 'migrate/from-redisson', 'migrate/from-spring-integration', 'migrate/away-from-dlock'],
   Internals: ['internals/design', 'internals/faults', 'internals/performance', 'internals/releasing']
 }

@@ -36,6 +36,7 @@ class JavaSnippetTests {
 			abstract class Shop {
 				LockRegistry locks;
 				Executor executor;
+				org.slf4j.Logger log;
 				Order order;
 				org.springframework.data.repository.CrudRepository<Order, Long> orders;
 				String tenant;
