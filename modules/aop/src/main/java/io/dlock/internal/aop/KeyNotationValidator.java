@@ -159,7 +159,7 @@ final class KeyNotationValidator {
 
 	/**
 	 * Rejects the notations of {@code @Cacheable}, URI templates and
-	 * {@code MessageFormat}. Braces are treated as a Redis hash tag if they do not name a
+	 * {@code MessageFormat}. Braces are treated as literal text if they do not name a
 	 * parameter, or if the key also has an expression, as in
 	 * <code>{order}:#{#order.id}</code>.
 	 */
