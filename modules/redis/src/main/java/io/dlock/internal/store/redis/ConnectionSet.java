@@ -24,6 +24,7 @@ import io.lettuce.core.api.StatefulConnection;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The connections of a store: a Pub/Sub connection for notifications, and one or more
@@ -59,6 +60,9 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	/** The {@link System#nanoTime()} of the latest response on each connection. */
 	private final Map<Object, Long> lastResponses = new ConcurrentHashMap<>();
+
+	/** The {@link System#nanoTime()} at which a command last failed, if any has. */
+	private volatile @Nullable Long lastFailureAt;
 
 	/** The signals that release the delayed acquisitions, by grant id. */
 	private final Map<String, CompletableFuture<Void>> delayedAcquisitions = new ConcurrentHashMap<>();
@@ -241,6 +245,9 @@ abstract class ConnectionSet implements AutoCloseable {
 			Runnable onUnresponsive) {
 		long sentAt = System.nanoTime();
 		return command.get().whenComplete((reply, failure) -> {
+			if (failure != null) {
+				this.lastFailureAt = System.nanoTime();
+			}
 			if (!RedisErrors.isTimeout(failure)) {
 				this.lastResponses.put(connection, System.nanoTime());
 			}
@@ -251,11 +258,16 @@ abstract class ConnectionSet implements AutoCloseable {
 	}
 
 	/**
-	 * Returns whether this set is open, and has received a response in the given time.
+	 * Returns whether this set is open, and has had responses but no failures within the
+	 * given time.
 	 */
-	final boolean hasRespondedWithin(Duration time) {
+	final boolean isWorking(Duration time) {
 		long since = System.nanoTime() - time.toNanos();
-		return !isLost() && this.lastResponses.values().stream().anyMatch((respondedAt) -> respondedAt - since > 0);
+		Long failedAt = this.lastFailureAt;
+		if (isLost() || (failedAt != null && failedAt - since > 0)) {
+			return false;
+		}
+		return this.lastResponses.values().stream().anyMatch((respondedAt) -> respondedAt - since > 0);
 	}
 
 	// Lifecycle

@@ -91,7 +91,7 @@ final class FailoverCoordinator {
 	private boolean isUsing(String address) {
 		Target latest = this.target;
 		return latest != null && latest.master().address().equals(address)
-				&& latest.connections().hasRespondedWithin(this.settings.subscriptionTestInterval().multipliedBy(2));
+				&& latest.connections().isWorking(this.settings.subscriptionTestInterval().multipliedBy(2));
 	}
 
 	private void confirmWrites() {

@@ -7,6 +7,7 @@ import java.util.function.Supplier;
 
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.StoreTimer;
+import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -46,6 +47,25 @@ class ConnectionSetTests {
 		});
 		assertThatThrownBy(() -> connections.subscribe("channel", "key"))
 			.hasRootCauseMessage("the master was replaced");
+	}
+
+	/** The sentinels also consider a master down if it responds with such an error. */
+	@Test
+	void serverThatRespondsWithErrorsIsNotWorking() {
+		StatefulRedisPubSubConnection<String, String> pubSub = mock();
+		ConnectionSet connections = mock(ConnectionSet.class,
+				withSettings().useConstructor(this.timer, Duration.ofMinutes(1), (Supplier<?>) () -> pubSub, null)
+					.defaultAnswer(CALLS_REAL_METHODS));
+		assertThat(connections.isWorking(Duration.ofHours(1))).isFalse();
+		respond(connections, CompletableFuture.completedFuture("OK"));
+		assertThat(connections.isWorking(Duration.ofHours(1))).isTrue();
+		respond(connections, CompletableFuture.failedFuture(new RedisCommandExecutionException("MISCONF")));
+		respond(connections, CompletableFuture.completedFuture("OK"));
+		assertThat(connections.isWorking(Duration.ofHours(1))).isFalse();
+	}
+
+	private static void respond(ConnectionSet connections, CompletableFuture<String> response) {
+		assertThat(connections.sendMonitored("connection", () -> response, mock(Runnable.class))).isDone();
 	}
 
 	@Test

@@ -46,7 +46,7 @@ final class SentinelDiagnostics {
 
 	/**
 	 * Creates the checks for one instance.
-	 * @param inUse tests whether the server at an address is responding to this instance
+	 * @param inUse tests whether this instance is successfully using an address
 	 */
 	SentinelDiagnostics(int listedSentinels, Duration ttl, Predicate<String> inUse) {
 		this.listedSentinels = listedSentinels;

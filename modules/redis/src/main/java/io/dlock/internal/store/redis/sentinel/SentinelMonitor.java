@@ -101,7 +101,7 @@ public final class SentinelMonitor {
 	/**
 	 * Creates a monitor for the sentinels of a connection factory.
 	 * @param ttl the default TTL of a lease
-	 * @param inUse tests whether the server at an address is responding to this instance
+	 * @param inUse tests whether this instance is successfully using an address
 	 * @param onMasterChange called on a polling thread when the master has been replaced
 	 * @param onReport called on a polling thread whenever a sentinel has named a master
 	 */
