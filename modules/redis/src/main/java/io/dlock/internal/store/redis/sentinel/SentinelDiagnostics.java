@@ -10,8 +10,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Warns about a Sentinel deployment that works now, but would endanger locks in a fault.
- * Each warning is logged once. This class is thread-safe.
+ * Warns about a Sentinel deployment that works now, but would endanger locks if a server
+ * or a network link failed. Each warning is logged once. This class is thread-safe.
  */
 final class SentinelDiagnostics {
 
@@ -86,21 +86,21 @@ final class SentinelDiagnostics {
 			.filter((reports) -> reports >= DOWN_REPORTS_BEFORE_WARNING)
 			.count();
 		if (affected >= majorityOf(this.listedSentinels) && this.logged.add(Problem.NO_ACCESS)) {
-			logger
-				.warn("The sentinels have considered the master at {} down for {} s, although this instance is using it. "
-						+ "They probably cannot log in, and will not replace the master if it fails. Set 'sentinel auth-pass' "
-						+ "(and 'sentinel auth-user' with an ACL) on every sentinel, and check that they can reach that address",
-						state.address(), state.downTime().toSeconds());
+			logger.warn("The sentinels have considered the master down for {} s, although this instance is using it. "
+					+ "They probably cannot log in, and will not replace the master if it fails. Set 'sentinel auth-pass' "
+					+ "(and 'sentinel auth-user' with an ACL) on every sentinel, and check that they can reach {}",
+					state.downTime().toSeconds(), state.address());
 		}
 	}
 
 	private void checkDownAfter(String sentinel, Duration downAfter) {
 		Duration sufficientTtl = sufficientTtl(downAfter);
 		if (this.ttl.compareTo(sufficientTtl) < 0 && this.logged.add(Problem.SLOW_FAILOVER)) {
-			logger.warn("Sentinel {} has down-after-milliseconds set to {}, which is too long for a dlock.ttl of {}. "
-					+ "If the master fails, held locks can expire before it is replaced, which interrupts running work. "
-					+ "To prevent this, raise dlock.ttl to {}{}", sentinel, downAfter.toMillis(), format(this.ttl),
-					format(sufficientTtl), describeAlternative(downAfter));
+			logger
+				.warn("down-after-milliseconds is {}, which is too long for a dlock.ttl of {} (reported by sentinel {}). "
+						+ "If the master fails, held locks can expire before it is replaced, which interrupts running work. "
+						+ "To prevent this, raise dlock.ttl to {}{}", downAfter.toMillis(), format(this.ttl), sentinel,
+						format(sufficientTtl), describeAlternative(downAfter));
 		}
 	}
 
@@ -130,10 +130,10 @@ final class SentinelDiagnostics {
 		int majority = majorityOf(state.sentinels());
 		if (state.quorum() > 0 && state.quorum() < majority && this.logged.add(Problem.MINORITY_QUORUM)) {
 			logger
-				.warn("Sentinel {} has a quorum of {}, which is not a majority of the {} sentinels. If the link between "
-						+ "two zones fails, they can take turns as master and grant a lock twice. Set the quorum to {} on every "
-						+ "sentinel. If the count includes sentinels that no longer exist, run SENTINEL RESET instead",
-						sentinel, state.quorum(), state.sentinels(), majority);
+				.warn("The quorum of {} is not a majority of the {} sentinels (reported by sentinel {}). If the link between "
+						+ "two zones fails, the master can alternate between them, and a lock can be granted twice. Set the quorum "
+						+ "to {} on every sentinel. If the count includes sentinels that no longer exist, run SENTINEL RESET instead",
+						state.quorum(), state.sentinels(), sentinel, majority);
 		}
 	}
 

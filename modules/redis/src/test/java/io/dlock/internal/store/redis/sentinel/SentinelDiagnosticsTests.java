@@ -53,7 +53,7 @@ class SentinelDiagnosticsTests {
 		report(2, "a", "b", "c");
 		assertThat(warnings(output)).singleElement()
 			.asString()
-			.contains("set to " + downAfter, "dlock.ttl of " + ttlSeconds + "s")
+			.contains("down-after-milliseconds is " + downAfter, "dlock.ttl of " + ttlSeconds + "s")
 			.endsWith("raise dlock.ttl to " + remedies);
 	}
 
@@ -91,7 +91,7 @@ class SentinelDiagnosticsTests {
 		report(60, "a");
 		assertThat(warnings(output)).isEmpty();
 		report(30, "b");
-		assertThat(warnings(output)).singleElement().asString().contains("redis-1:6379 down for 12 s", "auth-pass");
+		assertThat(warnings(output)).singleElement().asString().contains("redis-1:6379", "down for 12 s", "auth-pass");
 	}
 
 	@Test
