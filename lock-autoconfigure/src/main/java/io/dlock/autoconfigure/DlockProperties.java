@@ -74,12 +74,14 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	private static final Pattern BRACKETED_IPV6 = Pattern.compile("\\[(\\p{XDigit}*:){2}[\\w:.%-]*]");
 
 	/** Includes the commas and the semicolon of Chinese and Japanese keyboards. */
-	private static final Pattern SEPARATOR_OR_QUOTE = Pattern.compile("(?U)[\\s,;|\"'\\u3001\\uFF0C\\uFF1B]");
+	private static final Pattern SEPARATOR_OR_QUOTE = Pattern
+		.compile("(?U)[\\s,;|\"'\\p{Pi}\\p{Pf}\\u3001\\uFF0C\\uFF1B]");
 
 	/**
-	 * Matches {@code [a]} and the first element of {@code [a,b]}, but not {@code [a]b}.
+	 * Matches {@code [a]} and the first element of {@code [a,b]} or {@code [[a]b,c]}, but
+	 * not {@code [a]b}.
 	 */
-	private static final Pattern BRACKETED_LIST = Pattern.compile("\\[[^]]*]?|\\{[^}]*}?|\\([^)]*\\)?");
+	private static final Pattern BRACKETED_LIST = Pattern.compile("\\[\\[.*|\\[[^]]*]?|\\{[^}]*}?|\\([^)]*\\)?");
 
 	/** Spring Boot binds a placeholder that it cannot resolve as literal text. */
 	static final String UNRESOLVED_PLACEHOLDER = "The value contains an unresolved placeholder."
@@ -99,8 +101,8 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	 */
 	@Override
 	public void afterPropertiesSet() {
-		checkList("dlock.sentinel.nodes", this.sentinel.nodes());
-		checkList("dlock.cluster.nodes", this.cluster.nodes());
+		checkNodes("dlock.sentinel.nodes", this.sentinel.nodes());
+		checkNodes("dlock.cluster.nodes", this.cluster.nodes());
 		checkList("dlock.leader-election.keys", this.leaderElection.keys());
 		checkList("dlock.fence.data-sources", this.fence.dataSources());
 		checkAddress();
@@ -127,18 +129,30 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	 * Rejects a list that Spring Boot has not split as intended. It splits only at
 	 * commas, so any other notation becomes part of an element.
 	 */
-	static void checkList(String fullName, List<String> elements) {
+	private static void checkList(String fullName, List<String> elements) {
 		if (elements.stream().anyMatch(DlockProperties::hasListNotation)) {
-			throw invalidProperty(fullName, String.join(",", elements),
-					"Separate the elements with commas, without brackets or quotes (%s=first,second),"
-						.formatted(fullName) + " or give each element a separate index or YAML list item."
-							+ " An element must not contain whitespace, quotes, ',', ';' or '|'.");
+			throw invalidList(fullName, elements);
+		}
+	}
+
+	/** Like {@link #checkList}, but permits the brackets of an IPv6 address. */
+	static void checkNodes(String fullName, List<String> nodes) {
+		if (nodes.stream()
+			.map((node) -> BRACKETED_IPV6.matcher(node).replaceAll("host"))
+			.anyMatch(DlockProperties::hasListNotation)) {
+			throw invalidList(fullName, nodes);
 		}
 	}
 
 	private static boolean hasListNotation(String element) {
-		String text = BRACKETED_IPV6.matcher(element.strip()).replaceAll("host");
+		String text = element.strip();
 		return SEPARATOR_OR_QUOTE.matcher(text).find() || BRACKETED_LIST.matcher(text).matches();
+	}
+
+	private static InvalidConfigurationPropertyValueException invalidList(String fullName, List<String> elements) {
+		return invalidProperty(fullName, String.join(",", elements),
+				"An element must not be enclosed in brackets, or contain whitespace, quotes, ',', ';' or '|'."
+						+ " Separate the elements with commas (" + fullName + "=first,second), or use a YAML list.");
 	}
 
 	private static void checkTable(String property, @Nullable String table) {

@@ -161,15 +161,16 @@ class RedisConnectionConfiguration {
 	}
 
 	/**
-	 * Rejects an unsplit list, which Spring Boot takes for one host name. The properties
-	 * themselves are not checked, because the application may parse them differently.
+	 * Rejects an unsplit list, which Spring Boot treats as a single host name. The
+	 * properties themselves are not checked, because the application may parse them
+	 * differently.
 	 */
 	private static void checkNodes(RedisConfiguration application) {
 		if (application instanceof RedisSentinelConfiguration sentinels) {
-			DlockProperties.checkList("spring.data.redis.sentinel.nodes", addresses(sentinels.getSentinels()));
+			DlockProperties.checkNodes("spring.data.redis.sentinel.nodes", addresses(sentinels.getSentinels()));
 		}
 		if (application instanceof RedisClusterConfiguration cluster) {
-			DlockProperties.checkList("spring.data.redis.cluster.nodes", addresses(cluster.getClusterNodes()));
+			DlockProperties.checkNodes("spring.data.redis.cluster.nodes", addresses(cluster.getClusterNodes()));
 		}
 	}
 
@@ -276,8 +277,8 @@ class RedisConnectionConfiguration {
 			throw addressRequired("takes its Redis address from the bean '" + override
 					+ "', which dlock can follow only through a LettuceConnectionFactory");
 		}
-		DlockProperties.checkList("spring.data.redis.sentinel.nodes", settings.sentinel().nodes());
-		DlockProperties.checkList("spring.data.redis.cluster.nodes", settings.cluster().nodes());
+		DlockProperties.checkNodes("spring.data.redis.sentinel.nodes", settings.sentinel().nodes());
+		DlockProperties.checkNodes("spring.data.redis.cluster.nodes", settings.cluster().nodes());
 		boolean hasClient = other != null || ClassUtils.isPresent("org.redisson.api.RedissonClient", null);
 		if (hasClient && !settings.hasAddress()) {
 			throw addressRequired("has a Redis client whose address dlock cannot determine");

@@ -26,7 +26,8 @@ class ListNotationTests {
 
 	private static final List<String> UNSPLIT = List.of("=[a:1]", "=[a:1, b:2]", "=[]", "=[\"a:1\",\"b:2\"]",
 			"=\"a:1,b:2\"", "='a:1'", "={a:1,b:2}", "=(a:1,b:2)", "=a:1;b:2", "=a:1|b:2", "=a:1 b:2", "=a:1\nb:2",
-			"=- a:1", "=a:1,b:2 c:3", "=a:1\uFF0Cb:2", "[0]=a:1,b:2", "=[[::1]:1,[::1]:2]", "=[::1]:1;[::1]:2");
+			"=- a:1", "=\u201Ca:1\u201D", "=a:1,b:2 c:3", "=a:1\uFF0Cb:2", "[0]=a:1,b:2", "=[[::1]:1,[::1]:2]",
+			"=[::1]:1;[::1]:2");
 
 	private final ApplicationContextRunner binding = new ApplicationContextRunner()
 		.withUserConfiguration(DlockPropertiesTests.Binding.class);
@@ -79,6 +80,11 @@ class ListNotationTests {
 			"leader-election.keys={eu}:imports, [eu]imports, shard[0], shop:jobs.run()" })
 	void bracketsThatBelongToElementAreAccepted(String setting) {
 		this.binding.withPropertyValues("dlock." + setting).run((context) -> assertThat(context).hasNotFailed());
+	}
+
+	@Test
+	void bracketedKeyThatResemblesIpv6AddressFailsStartup() {
+		assertRejected(this.binding, "dlock.leader-election.keys", "=[db:1:leader]");
 	}
 
 	@Test
