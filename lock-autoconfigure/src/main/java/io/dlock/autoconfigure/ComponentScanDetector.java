@@ -14,15 +14,17 @@ import org.springframework.core.type.AnnotationMetadata;
 class ComponentScanDetector {
 
 	/**
-	 * A condition would also fail scanners that register no components, as in MyBatis.
+	 * Not a condition, because other scanners, such as MyBatis's, also evaluate
+	 * conditions.
 	 */
 	static class FailingSelector implements ImportSelector {
 
 		@Override
 		public String[] selectImports(AnnotationMetadata importing) {
-			throw new IllegalStateException("The application's component scan includes io.dlock, which must only be"
-					+ " auto-configured. Limit scanBasePackages or @ComponentScan to the application's own packages,"
-					+ " or exclude dlock with @Filter(type = FilterType.REGEX, pattern = \"io[.]dlock[.].*\")");
+			throw new IllegalStateException(
+					"The application's component scan includes io.dlock, which must be loaded only"
+							+ " through auto-configuration. Limit scanBasePackages or @ComponentScan to the application's own packages,"
+							+ " or exclude dlock with @Filter(type = FilterType.REGEX, pattern = \"io[.]dlock[.].*\")");
 		}
 
 	}

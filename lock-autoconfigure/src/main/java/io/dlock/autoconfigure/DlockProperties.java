@@ -372,7 +372,7 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	public record Replicas(@Nullable Integer minAcks, @DefaultValue("500ms") Duration ackTimeout) {
 
 		/**
-		 * Returns whether the ack timeout must be validated against the other timeouts.
+		 * Returns whether replicas must acknowledge each lock.
 		 */
 		boolean requiresAcks() {
 			return this.minAcks != null && this.minAcks > 0;

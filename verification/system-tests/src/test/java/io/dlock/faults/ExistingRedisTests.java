@@ -25,8 +25,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 /**
- * Tests for faults of a Redis that does not have the recommended settings. One instance
- * holds locks for which another instance waits.
+ * Fault tests for a Redis deployment that does not have the recommended settings. One
+ * instance holds locks for which another instance waits.
  */
 @Tag("slow")
 @ExtendWith(OutputCaptureExtension.class)

@@ -38,7 +38,7 @@ class PlannedFailoverTests {
 		}
 	}
 
-	/** As the checklist recommends to applications that do not use fencing. */
+	/** The checklist recommends this setting for applications without fencing. */
 	@Test
 	void guaranteesHoldWithMinAcks() throws Exception {
 		try (SentinelSet set = SentinelSet.start()) {

@@ -59,7 +59,7 @@ class SentinelAvailabilityTests {
 		});
 	}
 
-	/** As the checklist recommends to applications that do not use fencing. */
+	/** The checklist recommends this setting for applications without fencing. */
 	@Test
 	void locksSurviveCrashOfMasterWithMinAcks() throws Exception {
 		SentinelSet set = this.applications.sentinels();

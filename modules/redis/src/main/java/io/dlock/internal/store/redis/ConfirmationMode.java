@@ -6,11 +6,11 @@ import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 /**
- * Who must confirm a grant or renewal before it counts.
+ * How a grant or renewal is confirmed.
  */
 enum ConfirmationMode {
 
-	/** The response of the master is sufficient. */
+	/** The master's response is sufficient. */
 	NONE,
 
 	/** One replica or half of the sentinels. See {@link ConfirmationBarrier}. */

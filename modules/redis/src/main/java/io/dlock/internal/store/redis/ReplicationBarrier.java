@@ -50,7 +50,7 @@ final class ReplicationBarrier implements WriteBarrier {
 		});
 	}
 
-	/** A waiter requests its grant instead, which then passes through this barrier. */
+	/** A handover would bypass this barrier, so a waiter must request its grant. */
 	@Override
 	public boolean acceptsHandover() {
 		return false;

@@ -31,9 +31,10 @@ public final class RedisErrors {
 			+ "|after non deterministic commands|Error running script.*ERR syntax error|arguments for 'auth'";
 
 	/**
-	 * Matches a timeout during a DNS lookup. Lettuce closes the channel, but reports only
-	 * that it is closed when the lookup ends. A cluster client stops waiting before then.
-	 * A server that closes the channel during the TLS handshake does not count.
+	 * Matches a timeout during a DNS lookup. Lettuce closes the channel and, once the
+	 * lookup completes, reports only the closed channel. A cluster client stops waiting
+	 * before then. A server that closes the channel during the TLS handshake does not
+	 * count.
 	 */
 	private static final String PENDING_LOOKUP = "Unable to connect to \\S+ (\\S+ClosedChannelException(?!.*SSL/TLS)|Timeout after)";
 
