@@ -299,10 +299,23 @@ final class RedisConnector {
 			return null;
 		});
 		try {
-			return open(master);
+			return openWithRetries(master);
 		}
 		finally {
 			attempt.complete(null);
+		}
+	}
+
+	private ConnectionSet openWithRetries(@Nullable MasterConfiguration master) {
+		for (int attempt = 1;; attempt++) {
+			try {
+				return open(master);
+			}
+			catch (RuntimeException ex) {
+				if (isStopped() || !RedisErrors.shouldRetryHandshake(ex, attempt)) {
+					throw ex;
+				}
+			}
 		}
 	}
 

@@ -115,8 +115,10 @@ public final class RedisErrors {
 	private static final Pattern OMITTED_DETAILS = Pattern
 		.compile(SCRIPT_PREFIX + "|" + ARGUMENTS + "|" + SCRIPT_ADVICE + "|" + SCRIPT_SUFFIX, Pattern.DOTALL);
 
-	/** Lettuce's error if the server closes a connection before the handshake starts. */
-	private static final String CLOSED_BEFORE_HANDSHAKE = "RedisHandshakeHandler not registered";
+	/** Lettuce's error if a connection closes before it has checked the handshake. */
+	private static final String HANDSHAKE_ERROR_LOST = "RedisHandshakeHandler not registered";
+
+	private static final int MAX_HANDSHAKE_ATTEMPTS = 5;
 
 	private RedisErrors() {
 	}
@@ -147,6 +149,19 @@ public final class RedisErrors {
 	public static Throwable translateReconnectFailure(Throwable failure) {
 		Throwable cause = unwrap(failure);
 		return connectionFailure(withAdvice(describe(cause), true), cause);
+	}
+
+	/**
+	 * Returns whether to retry a connection attempt immediately instead of reporting its
+	 * failure. If the event loop fails a handshake before the connecting thread has asked
+	 * for the result, Lettuce loses the error, as it does for about 4% of rejected
+	 * passwords on a busy machine. Both the advice and the backoff depend on that error.
+	 * @param failure the untranslated failure
+	 * @param attempt the number of the attempt that failed, starting at 1
+	 */
+	public static boolean shouldRetryHandshake(Throwable failure, int attempt) {
+		return attempt < MAX_HANDSHAKE_ATTEMPTS
+				&& causes(failure).anyMatch((cause) -> message(cause).contains(HANDSHAKE_ERROR_LOST));
 	}
 
 	/** Returns whether a connection attempt failed without a response from Redis. */
@@ -252,7 +267,7 @@ public final class RedisErrors {
 			.map((message) -> message.replaceAll("\\s+", " "))
 			// Lettuce always prints an address like this, even if its name was resolved.
 			.map((message) -> message.replace("/<unresolved>", ""))
-			.map((message) -> message.replace(CLOSED_BEFORE_HANDSHAKE, "Connection closed prematurely"))
+			.map((message) -> message.replace(HANDSHAKE_ERROR_LOST, "Connection closed prematurely"))
 			.reduce((joined, next) -> joined.contains(next) ? joined : joined + ": " + next)
 			.orElseThrow();
 	}

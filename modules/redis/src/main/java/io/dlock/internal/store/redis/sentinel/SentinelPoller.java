@@ -133,6 +133,9 @@ final class SentinelPoller {
 			while (!this.stopped) {
 				long startedAt = System.nanoTime();
 				Throwable failure = pollUntilFailure();
+				for (int attempt = 1; !this.stopped && RedisErrors.shouldRetryHandshake(failure, attempt); attempt++) {
+					failure = pollUntilFailure();
+				}
 				this.onFailure.accept(failure);
 				delayMillis = RedisErrors.isAccessDenied(failure)
 						? Math.min(2 * delayMillis, MAX_RETRY_DELAY.toMillis()) : RETRY_DELAY.toMillis();
