@@ -121,12 +121,17 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 			start(Duration.ZERO, DelayJob.class);
 		}
 		awaitExecutions("job", 5);
+		// Latest first. Unlike local timestamps, these do not vary with the latency.
+		List<ExecutionRecord> history = this.nodes.get(0).bean(JobOperations.class).describe().get(0).executions();
 		closeNodes();
-		List<ExecutionRecorder.Execution> all = this.executions.all();
-		for (int i = 1; i < all.size(); i++) {
-			assertThat(all.get(i).startNanos() - all.get(i - 1).startNanos())
-				.as("200 ms of work plus a 500 ms delay, less 10% tolerance")
-				.isGreaterThan(TimeUnit.MILLISECONDS.toNanos(640));
+		assertEachTimeRanOnce();
+		assertThat(history).hasSizeGreaterThanOrEqualTo(5);
+		for (int i = 1; i < history.size(); i++) {
+			ExecutionRecord previous = history.get(i);
+			assertThat(previous.duration()).as("the work").isGreaterThanOrEqualTo(Duration.ofMillis(200));
+			assertThat(Duration.between(previous.endedAt(), history.get(i - 1).startedAt()))
+				.as("a 500 ms delay, less 10% tolerance")
+				.isGreaterThanOrEqualTo(Duration.ofMillis(450));
 		}
 	}
 
