@@ -292,7 +292,8 @@ final class RedisConnector {
 	private ConnectionSet openWithTimeout(@Nullable MasterConfiguration master) {
 		CompletableFuture<Void> attempt = new CompletableFuture<>();
 		Duration margin = (this.failure == null) ? FIRST_ATTEMPT_TIMEOUT : ATTEMPT_TIMEOUT;
-		// An attempt consists of up to five handshakes, two of which discover a cluster.
+		// Connecting takes up to five handshakes, two of which discover a cluster. The
+		// margin covers the retries of a rejected handshake.
 		Duration limit = margin.plus(ConnectionFactories.connectTimeout(this.factory).multipliedBy(5));
 		CompletableFuture<Void> unused = this.timer.withTimeout(attempt, limit).exceptionally((timeout) -> {
 			this.thread.interrupt();
@@ -312,7 +313,7 @@ final class RedisConnector {
 				return open(master);
 			}
 			catch (RuntimeException ex) {
-				if (isStopped() || !RedisErrors.shouldRetryHandshake(ex, attempt)) {
+				if (isStopped() || !RedisErrors.shouldRetryHandshake(ex, this.failure, attempt)) {
 					throw ex;
 				}
 			}

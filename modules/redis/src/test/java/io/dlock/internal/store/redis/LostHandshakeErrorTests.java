@@ -5,7 +5,9 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 
 import io.dlock.internal.store.RecordingListener;
+import io.dlock.internal.store.redis.client.RedisErrors;
 import io.dlock.testing.TestConnectionFactories;
+import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.protocol.RedisHandshakeHandler;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.NettyCustomizer;
@@ -24,7 +26,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 /**
- * Tests for a handshake that fails before Lettuce has asked for its result.
+ * Tests for a handshake whose error Lettuce replaces with that of the closed connection.
  */
 @Tag("valkey")
 class LostHandshakeErrorTests extends RedisTestSupport {
@@ -32,7 +34,7 @@ class LostHandshakeErrorTests extends RedisTestSupport {
 	private static final AtomicInteger errorsToLose = new AtomicInteger();
 
 	private static final ClientResources resources = ClientResources.builder()
-		.nettyCustomizer(new HandshakeRemover())
+		.nettyCustomizer(new HandshakeCloser())
 		.build();
 
 	@AfterAll
@@ -41,18 +43,18 @@ class LostHandshakeErrorTests extends RedisTestSupport {
 	}
 
 	@Test
-	void missingPasswordOfServerIsReported() {
+	void missingServerPasswordIsReported() {
 		this.server.cli("CONFIG", "SET", "requirepass", "secret");
-		errorsToLose.set(1);
+		errorsToLose.set(2);
 		assertThat(firstFailure(new RedisStandaloneConfiguration(this.server.host(), this.server.port())))
 			.hasMessageContainingAll("NOAUTH", "dlock.password");
 	}
 
 	/** The handshake fails before it matters that the server is not a sentinel. */
 	@Test
-	void missingPasswordOfSentinelIsReported() {
+	void missingSentinelPasswordIsReported() {
 		this.server.cli("CONFIG", "SET", "requirepass", "secret");
-		errorsToLose.set(1);
+		errorsToLose.set(2);
 		assertThat(firstFailure(new RedisSentinelConfiguration("mymaster", Set.of(this.server.address()))))
 			.hasMessageContainingAll("NOAUTH", "dlock.sentinel.password");
 	}
@@ -64,6 +66,17 @@ class LostHandshakeErrorTests extends RedisTestSupport {
 			.hasMessageContaining("Connection closed prematurely");
 	}
 
+	@Test
+	void onlyFirstConnectAndDeniedReconnectAreRetried() {
+		Throwable closed = new RedisConnectionException("Connection closed prematurely");
+		Throwable denied = new RedisConnectionException("WRONGPASS");
+		assertThat(RedisErrors.shouldRetryHandshake(closed, null, 1)).isTrue();
+		assertThat(RedisErrors.shouldRetryHandshake(closed, denied, 1)).isTrue();
+		assertThat(RedisErrors.shouldRetryHandshake(closed, closed, 1)).as("a proxy without a server").isFalse();
+		closed.addSuppressed(denied);
+		assertThat(RedisErrors.shouldRetryHandshake(closed, null, 1)).as("a cluster with a known error").isFalse();
+	}
+
 	private Throwable firstFailure(RedisConfiguration address) {
 		RecordingListener listener = new RecordingListener();
 		store(closeAfterTest(TestConnectionFactories.to(address, resources))).start("app:one", listener);
@@ -71,15 +84,19 @@ class LostHandshakeErrorTests extends RedisTestSupport {
 		return listener.causes().get(0);
 	}
 
-	/** Leaves a channel as a failed handshake does: closed, and without its handler. */
-	private static final class HandshakeRemover implements NettyCustomizer {
+	/** Provokes each of Lettuce's two errors for a closed connection in turn. */
+	private static final class HandshakeCloser implements NettyCustomizer {
 
 		@Override
 		public void afterChannelInitialized(Channel channel) {
-			if (errorsToLose.getAndDecrement() <= 0) {
+			int remaining = errorsToLose.getAndDecrement();
+			if (remaining <= 0) {
 				return;
 			}
-			channel.pipeline().replace(RedisHandshakeHandler.class, "closer", new ChannelInboundHandlerAdapter() {
+			if (remaining % 2 == 0) {
+				channel.pipeline().remove(RedisHandshakeHandler.class);
+			}
+			channel.pipeline().addFirst(new ChannelInboundHandlerAdapter() {
 
 				@Override
 				public void channelActive(ChannelHandlerContext context) {

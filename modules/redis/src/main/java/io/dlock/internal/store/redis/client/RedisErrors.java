@@ -115,8 +115,11 @@ public final class RedisErrors {
 	private static final Pattern OMITTED_DETAILS = Pattern
 		.compile(SCRIPT_PREFIX + "|" + ARGUMENTS + "|" + SCRIPT_ADVICE + "|" + SCRIPT_SUFFIX, Pattern.DOTALL);
 
-	/** Lettuce's error if a connection closes before it has checked the handshake. */
-	private static final String HANDSHAKE_ERROR_LOST = "RedisHandshakeHandler not registered";
+	/** Lettuce's error if either side closes a connection during the handshake. */
+	private static final String CLOSED_PREMATURELY = "Connection closed prematurely";
+
+	/** Reported instead if Lettuce had not begun to wait for the handshake. */
+	private static final String HANDLER_MISSING = "RedisHandshakeHandler not registered";
 
 	private static final int MAX_HANDSHAKE_ATTEMPTS = 5;
 
@@ -152,16 +155,19 @@ public final class RedisErrors {
 	}
 
 	/**
-	 * Returns whether to retry a connection attempt immediately instead of reporting its
-	 * failure. If the event loop fails a handshake before the connecting thread has asked
-	 * for the result, Lettuce loses the error, as it does for about 4% of rejected
-	 * passwords on a busy machine. Both the advice and the backoff depend on that error.
-	 * @param failure the untranslated failure
+	 * Returns whether to retry a handshake immediately instead of reporting its failure.
+	 * When Redis rejects a password, Lettuce closes the connection, and on a busy machine
+	 * it reports only that closure about 5% of the time. The first failure would then get
+	 * the wrong advice, and a later one would reset the backoff. Other reconnects are not
+	 * retried, because a proxy that cannot reach Redis causes the same error.
+	 * @param previous the failure that was last reported, if any
 	 * @param attempt the number of the attempt that failed, starting at 1
 	 */
-	public static boolean shouldRetryHandshake(Throwable failure, int attempt) {
-		return attempt < MAX_HANDSHAKE_ATTEMPTS
-				&& causes(failure).anyMatch((cause) -> message(cause).contains(HANDSHAKE_ERROR_LOST));
+	public static boolean shouldRetryHandshake(Throwable failure, @Nullable Throwable previous, int attempt) {
+		// In a cluster, another node may have supplied the error.
+		boolean errorMayBeLost = describe(failure).contains(CLOSED_PREMATURELY) && !isAccessDenied(failure);
+		boolean credentialsInDoubt = previous == null || isAccessDenied(previous);
+		return errorMayBeLost && credentialsInDoubt && attempt < MAX_HANDSHAKE_ATTEMPTS;
 	}
 
 	/** Returns whether a connection attempt failed without a response from Redis. */
@@ -267,7 +273,7 @@ public final class RedisErrors {
 			.map((message) -> message.replaceAll("\\s+", " "))
 			// Lettuce always prints an address like this, even if its name was resolved.
 			.map((message) -> message.replace("/<unresolved>", ""))
-			.map((message) -> message.replace(HANDSHAKE_ERROR_LOST, "Connection closed prematurely"))
+			.map((message) -> message.replace(HANDLER_MISSING, CLOSED_PREMATURELY))
 			.reduce((joined, next) -> joined.contains(next) ? joined : joined + ": " + next)
 			.orElseThrow();
 	}

@@ -23,6 +23,7 @@ import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.sentinel.RedisSentinelAsyncCommandsImpl;
 import io.lettuce.core.sentinel.api.async.RedisSentinelAsyncCommands;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Polls one sentinel for the address of the master. Each sentinel has a dedicated thread
@@ -129,13 +130,11 @@ final class SentinelPoller {
 
 	private void run() {
 		long delayMillis = RETRY_DELAY.toMillis();
+		Throwable failure = null;
 		try {
 			while (!this.stopped) {
 				long startedAt = System.nanoTime();
-				Throwable failure = pollUntilFailure();
-				for (int attempt = 1; !this.stopped && RedisErrors.shouldRetryHandshake(failure, attempt); attempt++) {
-					failure = pollUntilFailure();
-				}
+				failure = pollWithRetries(failure);
 				this.onFailure.accept(failure);
 				delayMillis = RedisErrors.isAccessDenied(failure)
 						? Math.min(2 * delayMillis, MAX_RETRY_DELAY.toMillis()) : RETRY_DELAY.toMillis();
@@ -147,6 +146,15 @@ final class SentinelPoller {
 		}
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
+		}
+	}
+
+	private Throwable pollWithRetries(@Nullable Throwable previous) throws InterruptedException {
+		for (int attempt = 1;; attempt++) {
+			Throwable failure = pollUntilFailure();
+			if (this.stopped || !RedisErrors.shouldRetryHandshake(failure, previous, attempt)) {
+				return failure;
+			}
 		}
 	}
 
