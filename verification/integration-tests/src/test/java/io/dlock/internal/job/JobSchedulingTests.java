@@ -121,7 +121,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 			start(Duration.ZERO, DelayJob.class);
 		}
 		awaitExecutions("job", 5);
-		// Latest first. Unlike local timestamps, these do not vary with the latency.
+		// Latest first. By the store's clock, the bound holds regardless of latency.
 		List<ExecutionRecord> history = this.nodes.get(0).bean(JobOperations.class).describe().get(0).executions();
 		closeNodes();
 		assertEachTimeRanOnce();
@@ -133,6 +133,10 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 				.as("a 500 ms delay, less 10% tolerance")
 				.isGreaterThanOrEqualTo(Duration.ofMillis(450));
 		}
+		List<ExecutionRecorder.Execution> all = this.executions.all();
+		assertThat(Duration.ofNanos(all.get(all.size() - 1).startNanos() - all.get(0).startNanos())
+			.dividedBy(all.size() - 1)).as("the actual mean interval, allowing 50 ms for latency")
+			.isGreaterThan(Duration.ofMillis(600));
 	}
 
 	@Test
