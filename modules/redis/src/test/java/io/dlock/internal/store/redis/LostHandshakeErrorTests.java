@@ -18,6 +18,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+import org.springframework.data.redis.connection.RedisClusterConfiguration;
 import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
@@ -57,6 +58,15 @@ class LostHandshakeErrorTests extends RedisTestSupport {
 		errorsToLose.set(2);
 		assertThat(firstFailure(new RedisSentinelConfiguration("mymaster", Set.of(this.server.address()))))
 			.hasMessageContainingAll("NOAUTH", "dlock.sentinel.password");
+	}
+
+	/** The handshake fails before it matters that the server is not a cluster node. */
+	@Test
+	void missingClusterPasswordIsReported() {
+		this.server.cli("CONFIG", "SET", "requirepass", "secret");
+		errorsToLose.set(2);
+		assertThat(firstFailure(new RedisClusterConfiguration(Set.of(this.server.address()))))
+			.hasMessageContainingAll("NOAUTH", "dlock.password");
 	}
 
 	@Test
