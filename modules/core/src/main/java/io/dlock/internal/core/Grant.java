@@ -1,10 +1,13 @@
 package io.dlock.internal.core;
 
+import java.time.Duration;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore;
+import io.dlock.internal.store.LockStore.ReleaseRequest;
 import io.dlock.internal.store.LockStore.RenewRequest;
 import org.jspecify.annotations.Nullable;
 
@@ -38,6 +41,9 @@ final class Grant {
 	/** The error message of the last renewal, or {@code null} if it succeeded. */
 	private @Nullable String renewalError;
 
+	/** Creates the release command. Null until the first release is sent. */
+	private @Nullable Supplier<ReleaseRequest> release;
+
 	/** When the grant expires locally. Validity checks read this without locking. */
 	private volatile long validUntil;
 
@@ -56,6 +62,10 @@ final class Grant {
 
 	GrantId id() {
 		return this.id;
+	}
+
+	Duration ttl() {
+		return this.definition.ttl();
 	}
 
 	long lastToken() {
@@ -151,6 +161,17 @@ final class Grant {
 		SplittableRandom jitter = new SplittableRandom(this.id.hashCode() ^ renewedAt);
 		long dueAt = renewedAt + (long) (interval * jitter.nextDouble(MIN_INTERVAL_FRACTION, 1));
 		return dueAt - Math.floorMod(dueAt, interval / SLOTS_PER_INTERVAL);
+	}
+
+	// Release
+
+	void onReleasing(Supplier<ReleaseRequest> release) {
+		this.release = release;
+	}
+
+	/** Creates another release command, or returns {@code null} if none has been sent. */
+	@Nullable ReleaseRequest createRepeatedRelease() {
+		return (this.release != null) ? this.release.get() : null;
 	}
 
 }

@@ -500,7 +500,7 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 	public void onRenewResponse(Grant grant, long sentAt, @Nullable RenewResult result, @Nullable Throwable failure) {
 		transition(() -> {
 			if (this.lease == null || this.lease.grant() != grant) {
-				releaseIfRejoined(grant, result);
+				releaseIfRestored(grant, result);
 				return;
 			}
 			if (result instanceof RenewResult.Lost lost) {
@@ -522,13 +522,15 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 	}
 
 	/**
-	 * Releases a shared grant again, because its renewal may have reached the store after
-	 * its release and rejoined the group. An expired grant is left to the release that
-	 * {@link #expireLeaseIfDue} has scheduled.
+	 * Repeats the release of a grant, because its renewal may have reached the store
+	 * later and restored it. This release can overtake a retry of the first, so it also
+	 * carries the metadata and the rest of the minHold. An expired grant that has not
+	 * been released yet is left to {@link #expireLeaseIfDue}.
 	 */
-	private void releaseIfRejoined(Grant grant, @Nullable RenewResult result) {
-		if (grant.isShared() && !(result instanceof RenewResult.Lost) && !grant.hasExpired(this.timer.nanoTime())) {
-			defer(this.releaseRetrier.prepareRelease(grant.id()));
+	private void releaseIfRestored(Grant grant, @Nullable RenewResult result) {
+		ReleaseRequest command = grant.createRepeatedRelease();
+		if (command != null && !(result instanceof RenewResult.Lost)) {
+			defer(this.releaseRetrier.prepareRelease(command, grant.ttl(), false, new CompletableFuture<>()));
 		}
 	}
 
@@ -566,10 +568,8 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 	 */
 	void writeOnRelease(HeldLease target, Metadata metadata) {
 		transition(() -> {
-			if (this.lease == target) {
-				target.attachReleaseMetadata(metadata);
-			}
-			else {
+			target.attachReleaseMetadata(metadata);
+			if (this.lease != target) {
 				defer(this.releaseRetrier.prepareRelease(target.grant().id(), metadata, target.definition().ttl()));
 			}
 		});
@@ -606,6 +606,9 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 		CompletableFuture<Void> attempted = (lastLease != null) ? lastLease.releaseAttempted()
 				: new CompletableFuture<>();
 		request.onReleasing(attempted);
+		if (lastLease != null) {
+			lastLease.grant().onReleasing(lastLease::createReleaseRequest);
+		}
 		defer(this.releaseRetrier.prepareRelease(command, request.definition().ttl(), endsLease, attempted));
 	}
 
