@@ -27,6 +27,7 @@ import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatRuntimeException;
 import static org.awaitility.Awaitility.await;
 
 /**
@@ -145,6 +146,15 @@ class ClusterFailoverTests {
 			withAcks.lock(key).acquire().close();
 			assertThat(Duration.ofNanos(System.nanoTime() - startedAt)).isLessThan(Duration.ofMillis(1500));
 		}
+	}
+
+	@Test
+	void acquireFailsWhenReplicaDoesNotAcknowledge() {
+		TestApplication withAcks = start("withAcks", 1);
+		String key = keyOn(this.master);
+		this.cluster.replicaOf(this.master).kill();
+		assertThatRuntimeException().isThrownBy(() -> withAcks.lock(key).tryAcquire())
+			.withMessageContaining("dlock.replicas.min-acks");
 	}
 
 	@Test
