@@ -127,13 +127,15 @@ final class SentinelDiagnostics {
 	}
 
 	private void checkQuorum(String sentinel, MasterState state) {
+		if (state.sentinels() > this.listedSentinels) {
+			return; // The count may include sentinels that no longer exist.
+		}
 		int majority = majorityOf(state.sentinels());
 		if (state.quorum() > 0 && state.quorum() < majority && this.logged.add(Problem.MINORITY_QUORUM)) {
 			logger
 				.warn("The quorum of {} is not a majority of the {} sentinels (reported by sentinel {}). If the link between "
 						+ "two zones fails, the master can alternate between them, and a lock can be granted twice. Set the quorum "
-						+ "to {} on every sentinel. If the count includes sentinels that no longer exist, run SENTINEL RESET instead",
-						state.quorum(), state.sentinels(), sentinel, majority);
+						+ "to {} on every sentinel", state.quorum(), state.sentinels(), sentinel, majority);
 		}
 	}
 

@@ -72,6 +72,13 @@ class SentinelDiagnosticsTests {
 	}
 
 	@Test
+	void replacedSentinelCausesNoAdviceToRaiseQuorum(CapturedOutput output) {
+		this.reply.put("num-other-sentinels", "3");
+		report(1, "a");
+		assertThat(warnings(output)).singleElement().asString().contains("SENTINEL RESET").doesNotContain("quorum");
+	}
+
+	@Test
 	void failoverSettingsAreIgnoredWithoutReplicas(CapturedOutput output) {
 		this.reply.putAll(Map.of("num-slaves", "0", "quorum", "1", "down-after-milliseconds", "30000"));
 		report(30, "a", "b", "c");
