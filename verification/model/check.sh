@@ -81,6 +81,8 @@ breaks new-ttl 1
 holds  reordering "-DEND=4 -DREORDERING -DNO_TIMEOUTS"
 holds  late-requests "-DEND=5 -DIDS=1 -DREORDERING -DNOTIFIES"
 breaks second-release 5
+holds  restore-late-renewals "-DEND=5 -DIDS=1 -DREORDERING -DNOTIFIES -DRESTORES -DREVOCATIONS=1"
+breaks release-after-renewal 5
 
 # An instance crashes, Redis loses data, or an operator intervenes.
 holds  crash "-DEND=4 -DCRASH"
@@ -118,6 +120,8 @@ holds  shared-late-renewals "-DLIMITS=22 -DEND=4 -DIDS=1 -DREORDERING -DNOTIFIES
 breaks release-after-renewal 5
 breaks closed-group 9
 holds  shared-failover "-DLIMITS=12 -DEND=4 -DIDS=1 -DFAILOVERS=1"
+holds  shared-restore-permits "-DLIMITS=11 -DEND=4 -DIDS=1 -DRESTORES -DFAILOVERS=1"
+holds  shared-restore-late-renewals "-DLIMITS=90 -DEND=4 -DIDS=1 -DRESTORES -DREORDERING -DNOTIFIES -DREVOCATIONS=1"
 holds  shared-grace-period "-DLIMITS=12 -DEND=4 -DIDS=1 -DGRACE -DREVOCATIONS=1"
 holds  shared-grace-failover "-DLIMITS=90 -DEND=4 -DIDS=1 -DGRACE -DFAILOVERS=1"
 holds  shared-hand-over "-DLIMITS=990 -DINSTANCES=3 -DIDS=1 -DEND=3 -DPROMPT -DNOTIFIES -DTTL=3"

@@ -133,7 +133,7 @@ inline check_abandoned_grant() {
      k = OWNER(j);
      PROPERTY(5, (!(lock == j || IS_MEMBER(j)) || !ALIVE(k) || currentId[k] == j || (notifications[k] & BIT(j)) ||
                  commands[k]??[RELEASE,eval(j),_,_] || replies[k]??[GRANTED,eval(j),_,_] || replies[k]??[QUEUED,eval(j),_,_] ||
-                 (IS_MEMBER(j) && replies[k]??[RENEWED,eval(j),_,_])));
+                 replies[k]??[RENEWED,eval(j),_,_]));
      j++
   :: else -> break
   od;
@@ -351,8 +351,11 @@ inline release() {
 #else
 #define IS_SAME_GRANT  (lock == HOLDER && lockToken == messageToken)
 #endif
-/* Just after a Sentinel failover, a renewal also restores an expired lock if no later grant exists. GRACE always allows that. */
-#ifdef GRACE
+/*
+ * After a reconnect or a Sentinel failover, a renewal also restores an expired lock if no later grant exists. RESTORES treats every
+ * renewal as the first after a reconnect, and GRACE as one in the grace period.
+ */
+#if defined(RESTORES) || defined(GRACE)
 #define MISSED_RENEWALS  (!lock && fence == messageToken)
 #else
 #define MISSED_RENEWALS  false
@@ -475,8 +478,8 @@ inline receive(n) {
 #ifndef WITHOUT_SECOND_RELEASE            /* Rule: an abandoned id is released again when Redis reports it. */
      if :: kind == GRANTED || kind == QUEUED -> commands[n]!RELEASE,id,0,0 :: else fi;
 #endif
-#ifndef WITHOUT_RELEASE_AFTER_RENEWAL     /* Rule: a late renewal can rejoin the group, so its reply triggers another release. */
-     if :: LIMIT(n) && kind == RENEWED -> commands[n]!RELEASE,id,0,0 :: else fi;
+#ifndef WITHOUT_RELEASE_AFTER_RENEWAL     /* Rule: a late renewal can restore its grant, so its reply triggers another release. */
+     if :: kind == RENEWED -> commands[n]!RELEASE,id,0,0 :: else fi;
 #endif
      skip
   :: id == currentId[n] && kind == GRANTED && !token[n] -> start_lease(n)

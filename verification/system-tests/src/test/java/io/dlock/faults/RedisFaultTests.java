@@ -76,6 +76,19 @@ class RedisFaultTests {
 	}
 
 	@Test
+	void deletingRestoredLockEndsLease() throws Exception {
+		this.applications.redisLosesWrites();
+		Lease lease = this.node.lock("orders").acquire();
+		this.redis.restart();
+		await("lock restored").until(() -> this.redis.hasLock("orders"));
+		TestApplications.awaitRenewal(lease);
+		this.redis.deleteLock("orders");
+		await("lease lost").until(() -> !lease.isValid());
+		assertThat(this.redis.hasLock("orders")).isFalse();
+		lease.close();
+	}
+
+	@Test
 	void holderLosesLockWhenItReconnectsTooLateAfterRestart() throws Exception {
 		this.applications.redisLosesWrites();
 		TcpProxy network = this.applications.proxy(this.redis);

@@ -35,6 +35,9 @@ final class Grant {
 
 	private int tokensUsed;
 
+	/** When the command that last granted or renewed the lock was sent. */
+	private volatile long lastSuccessSentAt;
+
 	/** When the next renewal is due. Set to the expiry while a renewal is in flight. */
 	private long renewAt;
 
@@ -48,16 +51,20 @@ final class Grant {
 	private volatile long validUntil;
 
 	/**
-	 * Creates a grant whose validity is measured from {@code sentAt}, the earliest moment
-	 * at which the store can have started the TTL.
+	 * Creates a grant.
+	 * @param sentAt when its request was sent, which is the earliest moment at which the
+	 * store can have started the TTL
+	 * @param validFrom when its validity starts: at {@code sentAt}, or earlier if the
+	 * store has granted less than the TTL
 	 */
-	Grant(GrantRequest request, long firstToken, long sentAt, long now) {
+	Grant(GrantRequest request, long firstToken, long sentAt, long validFrom, long now) {
 		this.id = request.id();
 		this.definition = request.definition();
 		this.firstToken = firstToken;
 		this.grantedAt = now;
-		this.validUntil = sentAt + this.definition.validityNanos();
-		this.renewAt = nextRenewalAfter(sentAt);
+		this.lastSuccessSentAt = sentAt;
+		this.validUntil = validFrom + this.definition.validityNanos();
+		this.renewAt = nextRenewalAfter(validFrom);
 	}
 
 	GrantId id() {
@@ -112,8 +119,13 @@ final class Grant {
 
 	// Renewal
 
-	RenewRequest createRenewRequest() {
-		return new RenewRequest(this.id, this.firstToken, this.definition.ttl(), this.definition.limit());
+	long lastSuccessSentAt() {
+		return this.lastSuccessSentAt;
+	}
+
+	RenewRequest createRenewRequest(boolean afterReconnect) {
+		return new RenewRequest(this.id, this.firstToken, this.definition.ttl(), this.definition.limit(),
+				afterReconnect);
 	}
 
 	/** Makes a renewal due, even if one is in flight on a connection that may be lost. */
@@ -140,6 +152,7 @@ final class Grant {
 		long extendedUntil = sentAt + this.definition.validityNanos();
 		if (extendedUntil - this.validUntil > 0) {
 			this.validUntil = extendedUntil;
+			this.lastSuccessSentAt = sentAt;
 		}
 		this.renewAt = nextRenewalAfter(sentAt);
 		this.renewalError = null;

@@ -82,10 +82,12 @@ final class LeaseRenewer {
 
 	private void renew(GrantHolder holder, Grant grant, long sentAt) {
 		String key = grant.id().key();
-		this.store.send((store) -> store.renew(grant.createRenewRequest())).whenComplete((result, failure) -> {
-			Throwable cause = this.outageTracker.recordFailure(key, failure);
-			holder.onRenewResponse(grant, sentAt, result, cause);
-		});
+		boolean afterReconnect = this.outageTracker.hasDisconnectedSince(grant.lastSuccessSentAt());
+		this.store.send((store) -> store.renew(grant.createRenewRequest(afterReconnect)))
+			.whenComplete((result, failure) -> {
+				Throwable cause = this.outageTracker.recordFailure(key, failure);
+				holder.onRenewResponse(grant, sentAt, result, cause);
+			});
 	}
 
 	/** The side of a {@link LockStateMachine} that takes part in renewals. */

@@ -309,7 +309,7 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 			return;
 		}
 		if (result instanceof AcquireResult.Granted granted) {
-			onGranted(new Grant(request, granted.token(), sentAt, this.timer.nanoTime()), resendNeeded);
+			onGranted(new Grant(request, granted.token(), sentAt, sentAt, this.timer.nanoTime()), resendNeeded);
 			return;
 		}
 		long delayNanos = (failure != null) ? onAcquireFailed(request, failure)
@@ -415,7 +415,7 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 		boolean isLatest = request == this.request && command == request.commandCount();
 		if (isLatest && now - validFrom < definition.renewalIntervalNanos()) {
 			request.cancelPoll();
-			onGranted(new Grant(request, handover.token(), validFrom, now), false);
+			onGranted(new Grant(request, handover.token(), sentAt, validFrom, now), false);
 		}
 		else {
 			onNotification(request.id());

@@ -87,6 +87,9 @@ final class OutageTracker {
 
 	private volatile boolean connectedOnce;
 
+	/** When the store last reported that it was disconnected, if it ever has. */
+	private volatile @Nullable Long disconnectedAt;
+
 	/** The latest recovery, or null before the first connection. */
 	private final AtomicReference<@Nullable Recovery> recovery = new AtomicReference<>();
 
@@ -115,8 +118,19 @@ final class OutageTracker {
 
 	/** Records that the connection was lost or could not be opened. */
 	void disconnected(Throwable cause) {
+		this.disconnectedAt = this.timer.nanoTime();
 		endInitialConnect();
 		recordOutage(this.store.instanceId(), cause);
+	}
+
+	/**
+	 * Returns whether the connection was lost at or after the given time. Reconnects
+	 * cannot serve this purpose, because a store accepts commands just before it reports
+	 * one.
+	 */
+	boolean hasDisconnectedSince(long nanoTime) {
+		Long latest = this.disconnectedAt;
+		return latest != null && latest - nanoTime >= 0;
 	}
 
 	/**

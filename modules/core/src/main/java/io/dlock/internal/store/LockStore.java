@@ -71,8 +71,10 @@ public interface LockStore {
 
 	/**
 	 * Restarts the TTL of a grant. The result is {@link RenewResult.Lost} for a grant
-	 * that has been released or revoked, or has expired. However, a missing member cannot
-	 * be told from one that the store has lost, so it rejoins its group if there is room.
+	 * that has been released or revoked, or has expired. However, a store restores a
+	 * grant that it may have lost, unless it knows of a later one, and a missing member
+	 * rejoins its group if there is room. A renewal can therefore undo a release that has
+	 * overtaken it.
 	 */
 	CompletionStage<RenewResult> renew(RenewRequest request);
 
@@ -170,8 +172,15 @@ public interface LockStore {
 	 * @param token the first token of the grant. After a failover, the same ID may be
 	 * granted again with a different token, which counts as a different grant
 	 * @param limit the limit with which the grant was requested
+	 * @param afterReconnect whether the connection has been lost since the lock was
+	 * granted or last renewed, so that the server may have restarted with outdated data
 	 */
-	record RenewRequest(GrantId id, long token, Duration ttl, int limit) {
+	record RenewRequest(GrantId id, long token, Duration ttl, int limit, boolean afterReconnect) {
+
+		/** Creates a request that does not follow a reconnect. */
+		public RenewRequest(GrantId id, long token, Duration ttl, int limit) {
+			this(id, token, ttl, limit, false);
+		}
 
 		public boolean isShared() {
 			return this.limit != EXCLUSIVE;

@@ -39,6 +39,19 @@ class DeliveredGrantTests {
 		assertThat(this.fixture.nextRenewal().request().token()).isEqualTo(100);
 	}
 
+	/** Its validity starts before the reconnect, but its request was sent afterwards. */
+	@Test
+	void shortenedGrantIsNotMistakenForOneFromBeforeReconnect() {
+		this.fixture.reconnect();
+		CompletableFuture<Handover> delivery = CompletableFuture
+			.completedFuture(new Handover(100, Duration.ofSeconds(9)));
+		this.fixture.nextAcquire()
+			.result()
+			.complete(new AcquireResult.Queued("other", RegistryFixture.TTL, 1, true, delivery));
+		this.fixture.time.advance(Duration.ofSeconds(3));
+		assertThat(this.fixture.nextRenewal().request().afterReconnect()).isFalse();
+	}
+
 	/** The store's clock has been set back. */
 	@Test
 	void longerTtlThanRequestedExtendsNothing() {

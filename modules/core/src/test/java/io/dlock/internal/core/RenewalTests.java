@@ -74,6 +74,43 @@ class RenewalTests {
 	}
 
 	@Test
+	void renewalsAreMarkedAfterReconnectUntilOneSucceeds() {
+		hold("a");
+		this.fixture.time.advance(INTERVAL);
+		StubLockStore.Renew onFormerConnection = nextRenewal(false);
+		this.fixture.reconnect();
+		StubLockStore.Renew first = nextRenewal(true);
+		onFormerConnection.renewed();
+		first.timeOut();
+		this.fixture.time.advance(Duration.ofSeconds(1));
+		nextRenewal(true).renewed();
+		this.fixture.time.advance(INTERVAL);
+		nextRenewal(false);
+	}
+
+	@Test
+	void renewalIsMarkedBeforeStoreReportsReconnect() {
+		hold("a");
+		this.fixture.store.listener().disconnected(new IllegalStateException("closed"));
+		this.fixture.time.advance(INTERVAL);
+		nextRenewal(true);
+	}
+
+	@Test
+	void renewalOfLockAcquiredAfterReconnectIsNotMarked() {
+		this.fixture.reconnect();
+		hold("a");
+		this.fixture.time.advance(INTERVAL);
+		nextRenewal(false);
+	}
+
+	private StubLockStore.Renew nextRenewal(boolean afterReconnect) {
+		StubLockStore.Renew renewal = this.fixture.nextRenewal();
+		assertThat(renewal.request().afterReconnect()).isEqualTo(afterReconnect);
+		return renewal;
+	}
+
+	@Test
 	void lossMessageIncludesLastRenewalError() {
 		hold("a");
 		try (LogRecorder log = LogRecorder.of(HeldLease.class)) {

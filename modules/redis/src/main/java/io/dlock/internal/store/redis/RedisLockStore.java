@@ -164,8 +164,8 @@ public class RedisLockStore implements LockStore {
 	public CompletionStage<RenewResult> renew(RenewRequest request) {
 		RenewCommand command = new RenewCommand(this.keys, request);
 		return execute((connections) -> {
-			boolean afterFailover = connections.gracePeriod().isActive();
-			return connections.run(LockScript.RENEW, command.keys(), command.arguments(afterFailover))
+			RenewCommand.Recovery recovery = RenewCommand.Recovery.of(request, connections.gracePeriod());
+			return connections.run(LockScript.RENEW, command.keys(), command.arguments(recovery))
 				.thenApply(command::toResult)
 				.thenCompose((result) -> confirmRenewal(connections, request, result));
 		});

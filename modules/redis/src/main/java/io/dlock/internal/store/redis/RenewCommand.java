@@ -24,17 +24,13 @@ record RenewCommand(RedisKeys redisKeys, RenewRequest request) {
 		return new String[] { this.redisKeys.lock(name), this.redisKeys.fence(name) };
 	}
 
-	/**
-	 * Returns the arguments of the script.
-	 * @param afterFailover whether the server may have missed earlier renewals
-	 */
-	String[] arguments(boolean afterFailover) {
+	String[] arguments(Recovery recovery) {
 		String ttl = Long.toString(this.request.ttl().toMillis());
 		if (this.request.isShared()) {
-			return new String[] { expectedValue(), ttl, afterFailover ? "1" : "0", this.request.id().toString(),
+			return new String[] { expectedValue(), ttl, recovery.name(), this.request.id().toString(),
 					Integer.toString(this.request.limit()) };
 		}
-		return afterFailover ? new String[] { expectedValue(), ttl, "1" } : new String[] { expectedValue(), ttl };
+		return new String[] { expectedValue(), ttl, recovery.name() };
 	}
 
 	/** Returns the value that the lock has while the grant holds it. */
@@ -55,6 +51,30 @@ record RenewCommand(RedisKeys redisKeys, RenewRequest request) {
 		}
 		LockHolder holder = ScriptReplies.toHolder(this.request.id().key(), value, 0);
 		return new RenewResult.Lost(LossReason.TAKEN_OVER, "held by " + holder.instanceId());
+	}
+
+	/** The event from which a renewal recovers, which determines what it may restore. */
+	enum Recovery {
+
+		/** The server has seen every renewal, so a missing lock has been deleted. */
+		NONE,
+
+		/** The server may have loaded a snapshot, in which the lock has expired. */
+		RECONNECT,
+
+		/**
+		 * The {@link GracePeriod} is active. The lock may have expired on the new master,
+		 * which may also count members that have been released.
+		 */
+		FAILOVER;
+
+		static Recovery of(RenewRequest request, GracePeriod gracePeriod) {
+			if (gracePeriod.isActive()) {
+				return FAILOVER;
+			}
+			return request.afterReconnect() ? RECONNECT : NONE;
+		}
+
 	}
 
 }

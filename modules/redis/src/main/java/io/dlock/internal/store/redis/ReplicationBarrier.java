@@ -67,7 +67,7 @@ final class ReplicationBarrier implements WriteBarrier {
 	private CompletableFuture<RenewResult> replicate(StatefulRedisConnection<String, String> master,
 			RenewCommand command) {
 		CompletableFuture<RenewResult> result = LockScript.RENEW
-			.run(master.async(), command.keys(), command.arguments(false))
+			.run(master.async(), command.keys(), command.arguments(RenewCommand.Recovery.NONE))
 			.thenApply(command::toResult)
 			.thenCompose((renewal) -> awaitAcks(master, renewal));
 		return this.connections.timer().withTimeout(result, this.connections.timeout().plus(this.ackTimeout));

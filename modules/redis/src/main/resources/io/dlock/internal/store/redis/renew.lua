@@ -6,7 +6,7 @@
 -- KEYS[3]  its members, only for a shared grant
 -- ARGV[1]  the expected lock value: "<grant id> <first token>"
 -- ARGV[2]  the TTL in ms
--- ARGV[3]  1 during the grace period after a Sentinel failover
+-- ARGV[3]  NONE, RECONNECT or FAILOVER, see RenewCommand.Recovery
 -- Only for a shared grant, whose expected lock value is that of its group:
 -- ARGV[4]  its id
 -- ARGV[5]  its limit
@@ -15,7 +15,7 @@
 --          {lock value or ''}  if the grant is lost
 
 local LOCK, FENCE, MEMBERS = KEYS[1], KEYS[2], KEYS[3]
-local EXPECTED, TTL, AFTER_FAILOVER = ARGV[1], tonumber(ARGV[2]), ARGV[3] == '1'
+local EXPECTED, TTL, RECOVERY = ARGV[1], tonumber(ARGV[2]), ARGV[3]
 
 local value = redis.call('GET', LOCK)
 if value ~= EXPECTED then
@@ -26,9 +26,9 @@ if value ~= EXPECTED then
   -- has seen neither the grant nor a later one, so any value in the lock is outdated.
   local grant_unknown = fence < last_token
 
-  -- A short TTL can expire on the promoted replica while the renewals still go to the former master. The unchanged
-  -- fence proves that no later grant exists.
-  local renewals_missed = AFTER_FAILOVER and not value and fence == last_token
+  -- A held lock expires on a server that lacks its renewals: one that has loaded a snapshot, or a promoted replica.
+  -- The unchanged fence proves that this server knows of no later grant.
+  local renewals_missed = RECOVERY ~= 'NONE' and not value and fence == last_token
 
   if not (grant_unknown or renewals_missed) then
     return { value or '' }
@@ -50,7 +50,7 @@ if MEMBERS then
 
   -- A member that this server has missed rejoins its group if there is room. After a Sentinel failover it always does,
   -- because the server still counts the members that were released on the former master.
-  if not (is_member(GRANT_ID) or AFTER_FAILOVER or count_members() < LIMIT) then
+  if not (is_member(GRANT_ID) or RECOVERY == 'FAILOVER' or count_members() < LIMIT) then
     return { value }
   end
   join(GRANT_ID, TTL)

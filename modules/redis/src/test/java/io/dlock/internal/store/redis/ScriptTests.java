@@ -6,7 +6,9 @@ import java.time.Duration;
 
 import io.dlock.LossReason;
 import io.dlock.internal.store.AcquireResult;
+import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.LockStore.LockStatus;
+import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreClient;
 import io.dlock.testing.CommandRecorder;
@@ -167,6 +169,65 @@ class ScriptTests extends RedisTestSupport {
 					RenewResult.Lost.class, (lost) -> assertThat(lost.reason()).isEqualTo(LossReason.DELETED));
 			assertThat(this.server.cli("EXISTS", LOCK)).isEqualTo("0");
 		}
+	}
+
+	// After a restart from a snapshot, in which a lock has expired but its fence has not
+
+	@Test
+	void renewAfterReconnectRestoresExpiredLock() {
+		long token = this.one.acquire(KEY, 1, LONG_TTL).token();
+		this.server.deleteLock(KEY);
+		assertThat(renewAfterReconnect(1, token, LockStore.EXCLUSIVE)).isEqualTo(new RenewResult.Renewed());
+		assertThat(this.server.lock(KEY)).isEqualTo("app:one:1 " + token);
+		assertThat(cliLong("PTTL", LOCK)).isPositive();
+		assertThat(cliLong("PTTL", FENCE)).isPositive();
+	}
+
+	@Test
+	void renewAfterReconnectYieldsToLaterHolderEvenAfterItsRelease() {
+		long token = this.one.acquire(KEY, 1, LONG_TTL).token();
+		this.server.deleteLock(KEY);
+		this.two.acquire(KEY, 1, LONG_TTL);
+		assertLost(renewAfterReconnect(1, token, LockStore.EXCLUSIVE), LossReason.TAKEN_OVER);
+		assertThat(this.server.lock(KEY)).startsWith("app:two:1 ");
+		this.two.release(KEY, 1);
+		assertLost(renewAfterReconnect(1, token, LockStore.EXCLUSIVE), LossReason.DELETED);
+	}
+
+	@Test
+	void renewAfterReconnectKeepsSemaphoreWithinLimit() {
+		long token = this.one.join(KEY, 1, LONG_TTL, 2);
+		this.one.join(KEY, 2, LONG_TTL, 2);
+		this.server.cli("DEL", LOCK, MEMBERS);
+		assertThat(renewAfterReconnect(1, token, 2)).isEqualTo(new RenewResult.Renewed());
+		this.two.join(KEY, 1, LONG_TTL, 2);
+		assertLost(renewAfterReconnect(2, token, 2), LossReason.TAKEN_OVER);
+		assertThat(this.one.members(KEY)).containsExactlyInAnyOrder("app:one:1", "app:two:1");
+	}
+
+	@Test
+	void renewAfterReconnectDoesNotUndoRevocation() {
+		long token = this.one.acquire(KEY, 1, LONG_TTL).token();
+		this.two.revoke(KEY, this.one.id(), 1);
+		assertLost(renewAfterReconnect(1, token, LockStore.EXCLUSIVE), LossReason.REVOKED);
+	}
+
+	@Test
+	void lateRenewalAndRepeatedReleaseDoNotAffectRetainedLock() {
+		long token = this.one.acquire(KEY, 1, LONG_TTL).token();
+		this.one.releaseWithRetention(KEY, 1, Duration.ofHours(1));
+		assertThat(renewAfterReconnect(1, token, LockStore.EXCLUSIVE)).isInstanceOf(RenewResult.Lost.class);
+		this.one.releaseWithRetention(KEY, 1, SHORT_TTL);
+		assertThat(cliLong("PTTL", LOCK)).isGreaterThan(LONG_TTL.toMillis());
+	}
+
+	private RenewResult renewAfterReconnect(long counter, long token, int limit) {
+		return this.one.renew(new RenewRequest(this.one.grant(KEY, counter), token, LONG_TTL, limit, true));
+	}
+
+	private static void assertLost(RenewResult result, LossReason reason) {
+		assertThat(result).isInstanceOfSatisfying(RenewResult.Lost.class,
+				(lost) -> assertThat(lost.reason()).isEqualTo(reason));
 	}
 
 	// The queue
