@@ -144,6 +144,9 @@ holds  push-uncounted "-DPUSHES -DEND=3 -DUNCOUNTED"
 breaks probe 1
 holds  push-failover "-DPUSHES -DEND=2 -DTTL=3 -DFAILOVERS=1 -DRECONNECTS -DUNCOUNTED -DNO_TIMEOUTS"
 breaks same-connections 11
+holds  push-restore "-DPUSHES -DEND=4 -DIDS=1 -DTTL=3 -DFAILOVERS=1 -DRECONNECTS -DRESTORES"
+breaks missed-renewals 14
+breaks deferred-handover 14
 holds  push-failover-revocation "-DPUSHES -DEND=4 -DIDS=1 -DTTL=3 -DFAILOVERS=1 -DRECONNECTS -DGRACE -DREVOCATIONS=1"
 holds  push-shared-permits "-DPUSHES -DLIMITS=222 -DINSTANCES=3 -DIDS=1 -DEND=2"
 holds  push-shared-readers "-DPUSHES -DLIMITS=90 -DEND=4 -DIDS=1 -DREVOCATIONS=1 -DNOTIFIES -DREORDERING"

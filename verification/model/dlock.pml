@@ -107,6 +107,10 @@ hidden byte id, sentAt, messageToken, first, ahead, until, room, i, j, k;
 #define IS_MEMBER(id)  memberUntil[(id) - 1]
 #define IS_REQUESTING(n)  (commands[n]??[ACQUIRE,_,_,_] || replies[n]??[GRANTED,_,_,_] || replies[n]??[QUEUED,_,_,_])
 
+/* With RECONNECTS, the grace period or head start is long enough: requests wait until every holder has renewed or lost its lease. */
+#define IS_RESTORING(n)  (mustRestore[n] && VALID(n))
+#define IS_HEAD_START  (IS_RESTORING(0) || IS_RESTORING(1) || IS_RESTORING(INSTANCES - 1))
+
 /* ============================================================== Properties */
 
 /* Sets j to the number of valid leases, and room to their greatest limit. That is 0 if one is exclusive or their tokens differ. */
@@ -320,6 +324,19 @@ inline acquire(n) {
   fi
 }
 
+inline notify_first_waiter() {
+  if :: queueLength -> notify(queue[0]) :: else fi
+}
+
+/* Rule: during the head start, a release leaves the handover to the next request. */
+inline serve_waiters() {
+#if defined(RECONNECTS) && !defined(WITHOUT_DEFERRED_HANDOVER)
+  if :: IS_HEAD_START -> notify_first_waiter() :: else -> hand_over(0) fi
+#else
+  hand_over(0)
+#endif
+}
+
 /* Rule: a release ends only its own grant. */
 #ifdef WITHOUT_COMPARISON
 #define HOLDS_LOCK  lock
@@ -330,10 +347,11 @@ inline release() {
   find_in_queue();
   if :: k < queueLength -> dequeue(k) :: else fi;
   if
-  :: lock != GROUP && HOLDS_LOCK -> free_lock(); hand_over(0)
-  :: IS_MEMBER(id) -> leave(id); hand_over(0)
+  :: lock != GROUP && HOLDS_LOCK -> free_lock(); serve_waiters()
+  :: IS_MEMBER(id) -> leave(id); serve_waiters()
+  :: !lock -> notify_first_waiter()
 #ifndef WITHOUT_HANDOVER_AFTER_WAITER     /* Rule: a waiter that leaves can make room for the shared requests behind it. */
-  :: lock == GROUP && !IS_MEMBER(id) -> hand_over(0)
+  :: lock == GROUP && !IS_MEMBER(id) -> serve_waiters()
 #endif
   :: else
   fi
@@ -352,10 +370,10 @@ inline release() {
 #define IS_SAME_GRANT  (lock == HOLDER && lockToken == messageToken)
 #endif
 /*
- * After a reconnect or a Sentinel failover, a renewal also restores an expired lock if no later grant exists. RESTORES treats every
+ * Rule: after a reconnect or a Sentinel failover, a renewal also restores an expired lock if no later grant exists. RESTORES treats every
  * renewal as the first after a reconnect, and GRACE as one in the grace period.
  */
-#if defined(RESTORES) || defined(GRACE)
+#if (defined(RESTORES) || defined(GRACE)) && !defined(WITHOUT_MISSED_RENEWALS)
 #define MISSED_RENEWALS  (!lock && fence == messageToken)
 #else
 #define MISSED_RENEWALS  false
@@ -380,7 +398,11 @@ inline renew(n) {
      PROPERTY(10, members <= LIMIT(0) || members <= LIMIT(1) || members <= LIMIT(INSTANCES - 1));
 #endif
      replies[n]!RENEWED,id,sentAt,0
-  :: else -> replies[n]!LOST,id,0,0
+  :: else ->
+#if defined(RECONNECTS) && defined(RESTORES)
+     PROPERTY(14, !IS_RESTORING(n));
+#endif
+     replies[n]!LOST,id,0,0
   fi
 }
 
@@ -581,9 +603,7 @@ active [INSTANCES] proctype Instance() {
 
 #define CLIENT (_pid - INSTANCES)         /* the instance that uses this connection */
 
-/* With RECONNECTS, the grace period or head start is long enough: requests wait until every holder has renewed or lost its lease. */
-#define IS_RESTORING(n)  (mustRestore[n] && VALID(n))
-#define IS_DELAYED(n)  (commands[n]?[ACQUIRE,_,_,_] && (IS_RESTORING(0) || IS_RESTORING(1) || IS_RESTORING(INSTANCES - 1)))
+#define IS_DELAYED(n)  (commands[n]?[ACQUIRE,_,_,_] && IS_HEAD_START)
 
 active [INSTANCES] proctype Connection() {
   do

@@ -170,7 +170,7 @@ abstract class ConnectionSet implements AutoCloseable {
 	final CompletableFuture<?> testWrite(RedisKeys keys, String instanceId) {
 		GrantId unknownGrant = new GrantId(instanceId, instanceId, Long.MAX_VALUE);
 		return send(LockScript.RELEASE, keys.all(unknownGrant.key()),
-				ScriptArguments.release(unknownGrant.toString(), 0, null));
+				ScriptArguments.release(unknownGrant.toString(), 0, false, null));
 	}
 
 	/** Sends a script immediately, even during a grace period. */
@@ -202,6 +202,11 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	final void delayAcquisitionsUntil(long nanoTime) {
 		this.acquireNotBeforeNanos = nanoTime;
+	}
+
+	/** Returns whether renewals have had their head start since the reconnect. */
+	final boolean isHeadStartOver() {
+		return System.nanoTime() - this.acquireNotBeforeNanos >= 0;
 	}
 
 	final GracePeriod gracePeriod() {

@@ -140,7 +140,7 @@ final class FailoverRecovery {
 	private CompletableFuture<?> releaseUnknownGrant(ConnectionSet master, String key, Metadata written) {
 		GrantId unknownGrant = new GrantId(key, this.instanceId, Long.MAX_VALUE);
 		return master.send(LockScript.RELEASE, this.keys.all(key),
-				ScriptArguments.release(unknownGrant.toString(), 0, written));
+				ScriptArguments.release(unknownGrant.toString(), 0, false, written));
 	}
 
 	/** Acquires the lock first, because only its holder can retain it. */
@@ -149,7 +149,7 @@ final class FailoverRecovery {
 		AcquireRequest request = new AcquireRequest(id, retention, 0, null, null);
 		return master.send(LockScript.RESTORE, lockKeys, ScriptArguments.acquire(request, false, null))
 			.thenCompose((reply) -> master.send(LockScript.RELEASE, lockKeys,
-					ScriptArguments.release(id.toString(), retention.toMillis(), null)));
+					ScriptArguments.release(id.toString(), retention.toMillis(), false, null)));
 	}
 
 	/** Fails unless the write succeeded, or Redis rejected only its particular key. */

@@ -155,8 +155,8 @@ public class RedisLockStore implements LockStore {
 		long retentionMillis = Math.max(request.retention().toMillis(),
 				connections.gracePeriod().handoverDelayMillis());
 		return connections
-			.run(LockScript.RELEASE, this.keys.all(request.id().key()),
-					ScriptArguments.release(grantId, retentionMillis, request.metadata()))
+			.run(LockScript.RELEASE, this.keys.all(request.id().key()), ScriptArguments.release(grantId,
+					retentionMillis, connections.isHeadStartOver(), request.metadata()))
 			.thenAccept((reply) -> connections.dispatcher().forget(request.id()));
 	}
 

@@ -34,8 +34,12 @@ final class ScriptArguments {
 				Integer.toString(request.limit()), (secret != null) ? secret : "");
 	}
 
-	static String[] release(String grantId, long retentionMillis, @Nullable Metadata metadata) {
-		return withMetadata(metadata, grantId, Long.toString(retentionMillis));
+	/**
+	 * Returns the arguments of {@code release.lua}.
+	 * @param mayHandOver {@code false} while holders may have yet to restore their locks
+	 */
+	static String[] release(String grantId, long retentionMillis, boolean mayHandOver, @Nullable Metadata metadata) {
+		return withMetadata(metadata, grantId, Long.toString(retentionMillis), mayHandOver ? "1" : "0");
 	}
 
 	static String[] revoke(GrantId id, @Nullable Metadata metadata) {

@@ -4,25 +4,26 @@
 -- KEYS     see keys.lua
 -- ARGV[1]  the grant id
 -- ARGV[2]  how long to retain the lock in ms, or 0
+-- ARGV[3]  1 if the lock may be handed over, or 0 while holders may have yet to restore their locks
 -- Optionally, metadata to write even if the grant no longer holds the lock:
--- ARGV[3]  its name
--- ARGV[4]  a token of the grant
--- ARGV[5]  its value
--- ARGV[6]  its minimum TTL in ms
+-- ARGV[4]  its name
+-- ARGV[5]  a token of the grant
+-- ARGV[6]  its value
+-- ARGV[7]  its minimum TTL in ms
 --
 -- Returns nothing
 
 --#include keys.lua
 
-local GRANT_ID, RETENTION, METADATA_NAME = ARGV[1], ARGV[2], ARGV[3]
+local GRANT_ID, RETENTION, MAY_HAND_OVER, METADATA_NAME = ARGV[1], ARGV[2], ARGV[3] == '1', ARGV[4]
 local RETAINS = RETENTION ~= '0'
 
 if METADATA_NAME then
 --#include write_metadata.lua
 
   redis.call('ZREM', QUEUE, GRANT_ID) -- the first write, in case Redis is out of memory
-  if not has_newer_metadata(METADATA_NAME, ARGV[4]) then
-    write_metadata(METADATA_NAME, ARGV[4], ARGV[5], ARGV[6])
+  if not has_newer_metadata(METADATA_NAME, ARGV[5]) then
+    write_metadata(METADATA_NAME, ARGV[5], ARGV[6], ARGV[7])
   end
 end
 
@@ -49,29 +50,7 @@ end
 
 dequeue(GRANT_ID)
 
--- A member leaves its group. A waiter that leaves can also make room, for the shared requests behind it.
-if is_group(value) then
-  if RETAINS then
-    -- Only the grace period after a failover retains a member. The next request of the first waiter hands it over.
-    redis.call('ZADD', MEMBERS, 'XX', NOW_MILLIS + RETENTION, GRANT_ID)
-    expire_with_last_member()
-    local first_waiter = redis.call('ZRANGE', QUEUE, 0, 0)[1]
-    if first_waiter then
-      notify(first_waiter)
-    end
-  else
-    redis.call('ZREM', MEMBERS, GRANT_ID)
-    expire_with_last_member()
-    hand_over()
-  end
-  return
-end
-
-if not is_holder then
-  return
-end
-
-if RETAINS then
+if is_holder and RETAINS then
   -- No grant has the counter 0, so a delayed release or renewal cannot affect the retained lock.
   local retained_value = string.gsub(value, ':%d+ ', ':0 ')
   redis.call('SET', LOCK, retained_value, 'PX', RETENTION)
@@ -79,7 +58,31 @@ if RETAINS then
   for _, id in ipairs(redis.call('ZRANGE', QUEUE, 0, -1)) do
     notify(id)
   end
-else
+  return
+end
+
+if is_holder then
   redis.call('DEL', LOCK)
+elseif is_group(value) then
+  -- A member leaves its group. A waiter that leaves can also make room, for the shared requests behind it.
+  if RETAINS then -- only during the grace period after a failover
+    redis.call('ZADD', MEMBERS, 'XX', NOW_MILLIS + RETENTION, GRANT_ID)
+  else
+    redis.call('ZREM', MEMBERS, GRANT_ID)
+  end
+  expire_with_last_member()
+elseif value then
+  return -- another grant holds the lock
+end
+
+-- After a restart or failover, a handover could displace a holder that has yet to restore its lock. It is then left to
+-- the next request of the first waiter, which its instance delays if it has reconnected too. A lock that was already
+-- missing may have such a holder as well.
+if value and MAY_HAND_OVER and not RETAINS then
   hand_over()
+else
+  local first_waiter = redis.call('ZRANGE', QUEUE, 0, 0)[1]
+  if first_waiter then
+    notify(first_waiter)
+  end
 end

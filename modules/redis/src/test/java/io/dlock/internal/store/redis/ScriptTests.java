@@ -17,9 +17,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.core.io.support.PathMatchingResourcePatternResolver;
+import org.springframework.test.util.ReflectionTestUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -219,6 +222,59 @@ class ScriptTests extends RedisTestSupport {
 		assertThat(renewAfterReconnect(1, token, LockStore.EXCLUSIVE)).isInstanceOf(RenewResult.Lost.class);
 		this.one.releaseWithRetention(KEY, 1, SHORT_TTL);
 		assertThat(cliLong("PTTL", LOCK)).isGreaterThan(LONG_TTL.toMillis());
+	}
+
+	/**
+	 * In the snapshot, the first member has expired, but the second and a waiter have
+	 * not.
+	 */
+	@ParameterizedTest
+	@ValueSource(booleans = { true, false })
+	void releaseDuringHeadStartDoesNotGiveAwayPlaceOfMember(boolean memberLeaves) {
+		long token = this.one.join(KEY, 1, LONG_TTL, 2);
+		this.two.join(KEY, 1, LONG_TTL, 2);
+		for (int waiter = 2; waiter <= 4; waiter++) {
+			this.two.queueShared(KEY, waiter, LONG_TTL, 2);
+		}
+		this.server.cli("ZADD", MEMBERS, "1", "app:one:1");
+		beginHeadStart(this.two);
+		this.two.release(KEY, memberLeaves ? 1 : 2);
+		assertThat(renewAfterReconnect(1, token, 2)).isEqualTo(new RenewResult.Renewed());
+	}
+
+	@Test
+	void releaseThatIsRetriedDuringHeadStartDoesNotRepeatHandover() {
+		this.two.acquire(KEY, 1, LONG_TTL);
+		this.one.queue(KEY, 1, LONG_TTL);
+		takeSnapshot();
+		this.two.release(KEY, 1);
+		long token = this.one.acquire(KEY, 1, LONG_TTL).token();
+		restoreSnapshot();
+		beginHeadStart(this.two);
+		this.two.release(KEY, 1);
+		assertThat(renewAfterReconnect(1, token, LockStore.EXCLUSIVE)).isEqualTo(new RenewResult.Renewed());
+	}
+
+	/** Only the holder has reconnected, and its abandoned request is first in line. */
+	@Test
+	void releaseDuringHeadStartDoesNotDelayOtherInstances() {
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.one.queue(KEY, 2, LONG_TTL);
+		this.two.queue(KEY, 1, LONG_TTL);
+		beginHeadStart(this.one);
+		this.one.release(KEY, 1);
+		this.one.awaitNotification(KEY, 2);
+		this.one.release(KEY, 2);
+		this.two.awaitNotification(KEY, 1);
+		assertThat(this.two.tryAcquire(KEY, 2, LONG_TTL)).as("does not overtake")
+			.isInstanceOf(AcquireResult.Held.class);
+		assertThat(this.two.sendAcquire(KEY, 1, LONG_TTL, Duration.ZERO)).isInstanceOf(AcquireResult.Granted.class);
+	}
+
+	/** Begins a head start that outlasts the test. */
+	private static void beginHeadStart(StoreClient client) {
+		RedisConnector connector = (RedisConnector) ReflectionTestUtils.getField(client.store(), "connector");
+		connector.connections().delayAcquisitionsUntil(System.nanoTime() + Duration.ofHours(1).toNanos());
 	}
 
 	private RenewResult renewAfterReconnect(long counter, long token, int limit) {
