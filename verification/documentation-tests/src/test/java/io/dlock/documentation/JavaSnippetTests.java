@@ -114,6 +114,7 @@ class JavaSnippetTests {
 			import io.dlock.reactive.ReactiveLocks;
 			import io.dlock.test.TestLocks;
 			import jakarta.annotation.PostConstruct;
+			import jakarta.annotation.Resource;
 			import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
 			import org.junit.jupiter.api.*;
 			import org.redisson.api.RLock;
@@ -131,6 +132,7 @@ class JavaSnippetTests {
 			import org.springframework.context.event.EventListener;
 			import org.springframework.core.annotation.AliasFor;
 			import org.springframework.dao.ConcurrencyFailureException;
+			import org.springframework.data.redis.connection.RedisConnectionFactory;
 			import org.springframework.http.HttpStatus;
 			import org.springframework.integration.redis.util.RedisLockRegistry;
 			import org.springframework.kafka.annotation.KafkaListener;
