@@ -301,8 +301,8 @@ class RedisConnectionConfiguration {
 
 	/** Fails if a property is set that would be ignored without a dlock address. */
 	private static void rejectIneffectiveProperties(Binder binder, boolean nonLettuceClient) {
-		List<String> names = new ArrayList<>(
-				List.of("dlock.database", "dlock.username", "dlock.password", "dlock.ssl.bundle", "dlock.ssl.enabled"));
+		List<String> names = new ArrayList<>(List.of("dlock.database", "dlock.username", "dlock.password",
+				"dlock.ssl.bundle", "dlock.ssl.enabled", "dlock.sentinel.username", "dlock.sentinel.password"));
 		if (nonLettuceClient) {
 			if (StringUtils.hasText(binder.bind("spring.data.redis.url", String.class).orElse(""))) {
 				throw DlockProperties.invalid("url", "",

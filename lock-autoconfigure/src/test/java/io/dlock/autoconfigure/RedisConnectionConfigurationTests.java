@@ -421,7 +421,8 @@ class RedisConnectionConfigurationTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(strings = { "dlock.database=1", "dlock.password=a", "dlock.ssl.enabled=false" })
+	@ValueSource(strings = { "dlock.database=1", "dlock.password=a", "dlock.ssl.enabled=false",
+			"dlock.sentinel.username=a", "dlock.sentinel.password=a" })
 	void ineffectivePropertyFailsStartup(String setting) {
 		String name = setting.substring(0, setting.indexOf('='));
 		this.withApplicationRedis.withPropertyValues(setting)
