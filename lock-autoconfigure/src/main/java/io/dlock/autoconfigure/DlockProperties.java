@@ -135,12 +135,19 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 		}
 	}
 
-	/** Like {@link #checkList}, but permits the brackets of an IPv6 address. */
+	/**
+	 * Like {@link #checkList}, but rejects empty elements and permits the brackets of an
+	 * IPv6 address.
+	 */
 	static void checkNodes(String fullName, List<String> nodes) {
 		if (nodes.stream()
 			.map((node) -> BRACKETED_IPV6.matcher(node).replaceAll("host"))
 			.anyMatch(DlockProperties::hasListNotation)) {
 			throw invalidList(fullName, nodes);
+		}
+		if (nodes.stream().anyMatch(String::isBlank)) {
+			throw invalidProperty(fullName, String.join(",", nodes),
+					"Each node must have the form host:port. Remove the empty element or the trailing comma.");
 		}
 	}
 

@@ -61,6 +61,16 @@ class ListNotationTests {
 		assertRejected(withLettuce(property), property, "=a:1;b:2");
 	}
 
+	@ParameterizedTest
+	@ValueSource(strings = { "dlock.sentinel.nodes", "dlock.cluster.nodes", "spring.data.redis.sentinel.nodes",
+			"spring.data.redis.cluster.nodes" })
+	void emptyNodeFailsStartup(String property) {
+		for (String nodes : List.of("a:1,b:2,", "a:1, ,b:2")) {
+			this.redis.withPropertyValues(property + "=" + nodes)
+				.run((context) -> DlockPropertiesTests.assertFailure(context, "'" + property + "'", "trailing comma"));
+		}
+	}
+
 	@Test
 	void nodesThatDlockDoesNotUseAreNotChecked() {
 		this.redis.withPropertyValues("dlock.port=1", "spring.data.redis.cluster.nodes=a:1;b:2")
