@@ -31,9 +31,9 @@ public final class LockedMethodValidator {
 	private static final List<Class<?>> DEFERRED_TYPES = List.of(Future.class, CompletionStage.class, Iterator.class,
 			BaseStream.class);
 
-	/** The equivalent types of Spring MVC and Kotlin, which are optional. */
+	/** The equivalent types of Spring MVC, gRPC and Kotlin, which are optional. */
 	private static final Pattern DEFERRED_TYPE_NAMES = Pattern
-		.compile("org.springframework.web.(context.request.async|.*.annotation)..*"
+		.compile("org.springframework.web.(context.request.async|.*.annotation)..*|io.grpc.stub.StreamObserver"
 				+ "|kotlin.(sequences.Sequence|jvm.functions..*)|kotlinx.coroutines..*(Job|Deferred|Channel)");
 
 	private LockedMethodValidator() {
@@ -130,8 +130,15 @@ public final class LockedMethodValidator {
 		boolean function = type.isAnnotationPresent(FunctionalInterface.class)
 				&& !Iterable.class.isAssignableFrom(type);
 		return function || DEFERRED_TYPES.stream().anyMatch((deferred) -> deferred.isAssignableFrom(type))
-				|| DEFERRED_TYPE_NAMES.matcher(type.getName()).matches()
+				|| extendsDeferredTypeByName(type)
 				|| ReactiveAdapterRegistry.getSharedInstance().getAdapter(type) != null;
+	}
+
+	private static boolean extendsDeferredTypeByName(Class<?> type) {
+		Class<?> superclass = type.getSuperclass();
+		return DEFERRED_TYPE_NAMES.matcher(type.getName()).matches()
+				|| (superclass != null && extendsDeferredTypeByName(superclass))
+				|| Stream.of(type.getInterfaces()).anyMatch(LockedMethodValidator::extendsDeferredTypeByName);
 	}
 
 }

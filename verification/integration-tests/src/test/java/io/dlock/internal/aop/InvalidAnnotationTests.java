@@ -26,6 +26,7 @@ import io.dlock.internal.job.execution.ExecutionClaimer;
 import io.dlock.internal.job.execution.JobInterceptor;
 import io.dlock.internal.reactive.ReactorAdvice;
 import io.dlock.testing.RetryOnConflict;
+import io.grpc.stub.StreamObserver;
 import io.micrometer.observation.ObservationRegistry;
 import jakarta.annotation.PreDestroy;
 import kotlin.Metadata;
@@ -205,7 +206,8 @@ class InvalidAnnotationTests {
 			Supplier<String>[] suppliers, Stream<String> stream, Sequence<String> sequence,
 			DeferredResult<String> deferred, ResponseEntity<StreamingResponseBody> download,
 			HttpEntity<Flux<String>> reactive, Optional<CompletableFuture<String>> optional,
-			CompletableFuture<List<? extends Iterator<String>>> nested) {
+			CompletableFuture<List<? extends Iterator<String>>> nested, StreamObserver<String> observer,
+			UploadObserver customObserver, CustomDeferredResult customDeferred) {
 	}
 
 	static <T extends Comparable<T>> void computed(int number, Page<String> page, Streamable<String> streamable,
@@ -355,6 +357,14 @@ class InvalidAnnotationTests {
 	}
 
 	static class CustomFuture extends CompletableFuture<String> {
+
+	}
+
+	static class CustomDeferredResult extends DeferredResult<String> {
+
+	}
+
+	abstract static class UploadObserver implements StreamObserver<String> {
 
 	}
 
