@@ -20,6 +20,8 @@ public final class SqlErrors {
 
 	private static final String CONNECTION_REJECTED = "08004";
 
+	private static final int MARIADB_RECORD_CHANGED = 1020;
+
 	private static final int MYSQL_SYNTAX_ERROR = 1064;
 
 	private static final int MYSQL_TABLE_ACCESS_DENIED = 1142;
@@ -82,7 +84,12 @@ public final class SqlErrors {
 
 	/** Returns whether another session may have written or locked the row first. */
 	public static boolean isConflict(SQLException ex) {
-		return hasState(ex, "23", "40") || isTimeout(ex);
+		return hasState(ex, "23", "40") || isSnapshotConflict(ex) || isTimeout(ex);
+	}
+
+	/** The state distinguishes MariaDB's error from other vendors' use of its code. */
+	private static boolean isSnapshotConflict(SQLException ex) {
+		return ex.getErrorCode() == MARIADB_RECORD_CHANGED && hasState(ex, "HY");
 	}
 
 	/** Returns whether the server cancelled a statement, typically in a lock wait. */
