@@ -163,7 +163,8 @@ public class LockedInvocation {
 		});
 		work.whenComplete((value, workFailure) -> {
 			RuntimeException stopReason = this.admission.stopReason();
-			finishAsync((workFailure != null) ? workFailure : stopReason).thenAccept((failure) -> {
+			finishAsync((workFailure != null) ? workFailure : stopReason).whenComplete((outcome, finishFailure) -> {
+				Throwable failure = (outcome != null) ? outcome : finishFailure;
 				if (failure == null) {
 					result.complete(value);
 				}
@@ -238,9 +239,9 @@ public class LockedInvocation {
 
 	/** Records the outcome and releases the locks. */
 	private void finish(@Nullable Throwable failure) {
-		String outcomeTag = recordOutcome(failure);
-		try {
-			this.admission.close();
+		String outcomeTag = "failure";
+		try (this.admission) {
+			outcomeTag = recordOutcome(failure);
 		}
 		finally {
 			stopObservation(outcomeTag, failure);
@@ -253,10 +254,19 @@ public class LockedInvocation {
 	 * invocation has {@linkplain #recover recovered} from it
 	 */
 	public CompletableFuture<@Nullable Throwable> finishAsync(@Nullable Throwable failure) {
-		String outcomeTag = recordOutcome(failure);
-		return this.admission.releaseAsync()
-			.whenComplete((released, ex) -> stopObservation(outcomeTag, failure))
+		String outcomeTag;
+		try {
+			outcomeTag = recordOutcome(failure);
+		}
+		catch (Throwable ex) {
+			return releaseAsync("failure", failure).thenApply((released) -> ex);
+		}
+		return releaseAsync(outcomeTag, failure)
 			.thenApply((released) -> (failure != null) ? failureForCaller(failure) : null);
+	}
+
+	private CompletableFuture<Void> releaseAsync(String outcomeTag, @Nullable Throwable failure) {
+		return this.admission.releaseAsync().whenComplete((released, ex) -> stopObservation(outcomeTag, failure));
 	}
 
 	private @Nullable Throwable failureForCaller(Throwable failure) {
@@ -271,7 +281,8 @@ public class LockedInvocation {
 
 	/**
 	 * Records the outcome. This may run application code, such as an exception's
-	 * {@code toString()}, whose failure must not prevent the release.
+	 * {@code toString()}, whose failure is logged. This method throws only if logging
+	 * fails.
 	 * @return the value of the observation's {@code outcome} tag
 	 */
 	private String recordOutcome(@Nullable Throwable failure) {

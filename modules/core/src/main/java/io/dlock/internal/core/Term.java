@@ -171,10 +171,10 @@ final class Term {
 		LockEvent event = (cause == EndCause.LOSS) ? this.lease.lostEvent(redelivered)
 				: this.lease.releasedEvent(redelivered);
 		if (!publish(event)) {
-			logger.error(
+			this.events.log(() -> logger.error(
 					"A listener failed at the end of the leader's term for '{}'. If it is the one that stops the"
 							+ " work, the work may still be running. Handle the exception in the listener",
-					this.lease.key());
+					this.lease.key()));
 		}
 	}
 

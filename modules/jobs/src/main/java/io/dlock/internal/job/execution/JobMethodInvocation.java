@@ -63,14 +63,18 @@ final class JobMethodInvocation extends LockedInvocation {
 		boolean shuttingDown = this.claim != null && this.claim.isStopping();
 		ExecutionOutcome outcome = new ExecutionOutcome(failure, lossReason, stopped, shuttingDown);
 		State state = outcome.state();
-		if (this.claim != null) {
-			this.retryTime = this.claim.end(state, outcome.detail());
-		}
 		Lease lease = context().leases().leases().get(0);
-		log(outcome, lease);
-		if (this.retryTime != null || state == State.INTERRUPTED || state == State.CANCELLED) {
-			// The work is unfinished, so minHold must not delay the next execution.
-			LeaseControl.of(lease).skipMinHold();
+		try {
+			if (this.claim != null) {
+				this.retryTime = this.claim.end(state, outcome.detail());
+			}
+			log(outcome, lease);
+		}
+		finally {
+			if (this.retryTime != null || state == State.INTERRUPTED || state == State.CANCELLED) {
+				// The work is unfinished, so minHold must not delay the next execution.
+				LeaseControl.of(lease).skipMinHold();
+			}
 		}
 	}
 
