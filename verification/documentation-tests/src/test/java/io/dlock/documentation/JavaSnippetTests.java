@@ -62,10 +62,10 @@ class JavaSnippetTests {
 					Receipt pay(Order order);
 					Mono<Receipt> payLater(Order order);
 					void ship(long id);
-					void migrateIfNecessary();
 					List<Order> open();
 				}
 				interface Catalog {
+					void buildIndexIfMissing();
 					void export();
 					void replace();
 				}
