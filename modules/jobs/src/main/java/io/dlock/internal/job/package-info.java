@@ -49,6 +49,7 @@
  * <li>Apply it in the step that it affects. To show it to operators, add it to
  * {@link io.dlock.internal.job.operations.JobReport} and to {@code JobDescriptor} in the
  * Actuator module.
+ * <li>Add a row to the table of attributes in {@code docs/jobs.md}.
  * </ol>
  *
  * <h2>Why a scheduled execution runs once</h2>
