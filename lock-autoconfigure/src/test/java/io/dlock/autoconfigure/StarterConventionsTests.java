@@ -78,14 +78,20 @@ class StarterConventionsTests {
 	@CsvSource({ "dlock.sentinel.host, dlock.sentinel.nodes", "dlock.key, dlock.leader-election.keys",
 			"dlock.fence.tabel, dlock.fence.table", "dlock.lead, dlock.leader-election.keys",
 			"dlock.lead[0], dlock.leader-election.keys", "dlock.redis.host, dlock.host", "dlock.enable, dlock.enabled",
-			"dlock.ssl, dlock.ssl.enabled", "dlock.hosts, dlock.host", "dlock.wait-for, dlock.wait-timeout",
-			"dlock.timeout, dlock.command-timeout", "dlock.redis.pasword, dlock.password",
-			"dlock.lease-time, dlock.ttl", "dlock.sentinel.nodes[0].host, dlock.sentinel.nodes" })
+			"dlock.ssl, dlock.ssl.enabled", "dlock.hosts, dlock.host", "dlock.timeout, dlock.command-timeout",
+			"dlock.redis.pasword, dlock.password", "dlock.lease-time, dlock.ttl",
+			"dlock.sentinel.nodes[0].host, dlock.sentinel.nodes" })
 	void unknownPropertyFailsStartupWithSuggestion(String name, String suggestion) {
 		this.runner.withPropertyValues(name + "=secret")
 			.run((context) -> assertThat(DlockPropertiesTests.analyze(context.getStartupFailure()).getDescription())
 				.contains("'" + name + "'", "Did you mean", "'" + suggestion + "'")
 				.doesNotContain("secret"));
+	}
+
+	@Test
+	void unknownPropertyWithoutAliasFailsStartup() {
+		this.runner.withPropertyValues("dlock.wait-for=1s")
+			.run((context) -> DlockPropertiesTests.assertFailure(context, "'dlock.wait-for'"));
 	}
 
 	/**

@@ -38,7 +38,6 @@ public final class LockOptions {
 		this.ttl = ttl;
 		this.maxHold = maxHold;
 		this.untilCommit = untilCommit;
-
 	}
 
 	/**

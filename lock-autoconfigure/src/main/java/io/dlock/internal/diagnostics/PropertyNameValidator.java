@@ -39,10 +39,9 @@ public final class PropertyNameValidator implements BeanFactoryPostProcessor {
 	 * Suggestions for likely mistakes that are not misspellings, keyed by the normalized
 	 * name of the mistake.
 	 */
-	private static final Map<String, String> ALIASES = Map.of("lead", "dlock.leader-election.keys", "waitfor",
-			"dlock.wait-timeout", "sentinel.host", "dlock.sentinel.nodes", "sentinel.port", "dlock.sentinel.nodes",
-			"cluster.host", "dlock.cluster.nodes", "cluster.port", "dlock.cluster.nodes", "uri", "dlock.url", "ssl",
-			"dlock.ssl.enabled", "jdbc.url", "dlock.jdbc.data-source", "leasetime", "dlock.ttl");
+	private static final Map<String, String> ALIASES = Map.of("sentinel.host", "dlock.sentinel.nodes", "sentinel.port",
+			"dlock.sentinel.nodes", "cluster.host", "dlock.cluster.nodes", "cluster.port", "dlock.cluster.nodes", "uri",
+			"dlock.url", "ssl", "dlock.ssl.enabled", "jdbc.url", "dlock.jdbc.data-source", "leasetime", "dlock.ttl");
 
 	private static final int MAX_EDIT_DISTANCE = 2;
 
