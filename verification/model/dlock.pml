@@ -325,7 +325,9 @@ inline acquire(n) {
 }
 
 inline notify_first_waiter() {
-  if :: queueLength -> notify(queue[0]) :: else fi
+  k = 0;
+  do :: k < queueLength && !IS_ELIGIBLE(queue[k]) -> k++ :: else -> break od;
+  if :: k < queueLength -> notify(queue[k]) :: else fi
 }
 
 /* Rule: during the head start, a release leaves the handover to the next request. */

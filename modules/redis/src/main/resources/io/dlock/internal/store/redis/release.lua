@@ -75,14 +75,18 @@ elseif value then
   return -- another grant holds the lock
 end
 
--- After a restart or failover, a handover could displace a holder that has yet to restore its lock. It is then left to
--- the next request of the first waiter, which its instance delays if it has reconnected too. A lock that was already
--- missing may have such a holder as well.
 if value and MAY_HAND_OVER and not RETAINS then
   hand_over()
-else
-  local first_waiter = redis.call('ZRANGE', QUEUE, 0, 0)[1]
-  if first_waiter then
-    notify(first_waiter)
+  return
+end
+
+-- After a restart or failover, or if the lock was already missing, a handover could displace a holder that is still
+-- restoring its lock. The next request of the first live waiter performs the handover instead. That request is delayed
+-- if the waiter's instance has also reconnected.
+for _, id in ipairs(redis.call('ZRANGE', QUEUE, 0, -1)) do
+  local ttl, subscription_visible = read_entry(id)
+  if ttl > 0 and not has_departed(id, subscription_visible) then
+    notify(id)
+    return
   end
 end

@@ -271,6 +271,19 @@ class ScriptTests extends RedisTestSupport {
 		assertThat(this.two.sendAcquire(KEY, 1, LONG_TTL, Duration.ZERO)).isInstanceOf(AcquireResult.Granted.class);
 	}
 
+	@Test
+	void releaseDuringHeadStartSkipsDepartedWaiter() {
+		this.one.acquire(KEY, 1, LONG_TTL);
+		try (StoreClient departed = start("app:three")) {
+			departed.queue(KEY, 1, LONG_TTL);
+		}
+		Awaitility.await().until(() -> subscribers("app:three") == 0);
+		this.two.queue(KEY, 1, LONG_TTL);
+		beginHeadStart(this.one);
+		this.one.release(KEY, 1);
+		this.two.awaitNotification(KEY, 1);
+	}
+
 	/** Begins a head start that outlasts the test. */
 	private static void beginHeadStart(StoreClient client) {
 		RedisConnector connector = (RedisConnector) ReflectionTestUtils.getField(client.store(), "connector");
