@@ -281,7 +281,7 @@ public class LockedInvocation {
 
 	/**
 	 * Records the outcome. This may run application code, such as an exception's
-	 * {@code toString()}, whose failure is logged. This method throws only if logging
+	 * {@code toString()}. Any failure is logged, so this method throws only if logging
 	 * fails.
 	 * @return the value of the observation's {@code outcome} tag
 	 */

@@ -182,7 +182,10 @@ final class Grant {
 		this.release = release;
 	}
 
-	/** Creates another release command, or returns {@code null} if none has been sent. */
+	/**
+	 * Creates another release command, or returns {@code null} if the grant has not been
+	 * released.
+	 */
 	@Nullable ReleaseRequest createRepeatedRelease() {
 		return (this.release != null) ? this.release.get() : null;
 	}

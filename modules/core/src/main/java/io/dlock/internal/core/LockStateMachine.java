@@ -524,8 +524,8 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 	/**
 	 * Repeats the release of a grant, because its renewal may have reached the store
 	 * later and restored it. This release can overtake a retry of the first, so it also
-	 * carries the metadata and the rest of the minHold. An expired grant that has not
-	 * been released yet is left to {@link #expireLeaseIfDue}.
+	 * carries the metadata and the remaining minHold. An expired grant that has not been
+	 * released yet is left to {@link #expireLeaseIfDue}.
 	 */
 	private void releaseIfRestored(Grant grant, @Nullable RenewResult result) {
 		ReleaseRequest command = grant.createRepeatedRelease();

@@ -124,9 +124,9 @@ final class OutageTracker {
 	}
 
 	/**
-	 * Returns whether the connection was lost at or after the given time. Reconnects
-	 * cannot serve this purpose, because a store accepts commands just before it reports
-	 * one.
+	 * Returns whether the connection was lost at or after the given time. The time of the
+	 * reconnect is not used, because a store accepts commands before it reports the
+	 * reconnect.
 	 */
 	boolean hasDisconnectedSince(long nanoTime) {
 		Long latest = this.disconnectedAt;

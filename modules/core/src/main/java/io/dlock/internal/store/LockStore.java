@@ -73,8 +73,8 @@ public interface LockStore {
 	 * Restarts the TTL of a grant. The result is {@link RenewResult.Lost} for a grant
 	 * that has been released or revoked, or has expired. However, a store restores a
 	 * grant that it may have lost, unless it knows of a later one, and a missing member
-	 * rejoins its group if there is room. A renewal can therefore undo a release that has
-	 * overtaken it.
+	 * rejoins its group if there is room. A renewal that arrives after the release can
+	 * therefore restore the grant.
 	 */
 	CompletionStage<RenewResult> renew(RenewRequest request);
 

@@ -87,7 +87,7 @@ public final class SqlErrors {
 		return hasState(ex, "23", "40") || isSnapshotConflict(ex) || isTimeout(ex);
 	}
 
-	/** The state distinguishes MariaDB's error from other vendors' use of its code. */
+	/** Also checks the SQL state, because other vendors use the same error code. */
 	private static boolean isSnapshotConflict(SQLException ex) {
 		return ex.getErrorCode() == MARIADB_RECORD_CHANGED && hasState(ex, "HY");
 	}

@@ -56,7 +56,7 @@ record RenewCommand(RedisKeys redisKeys, RenewRequest request) {
 	/** The event from which a renewal recovers, which determines what it may restore. */
 	enum Recovery {
 
-		/** The server has seen every renewal, so a missing lock has been deleted. */
+		/** No reconnect was detected, so a missing lock is treated as deleted. */
 		NONE,
 
 		/** The server may have loaded a snapshot, in which the lock has expired. */

@@ -36,7 +36,7 @@ final class ScriptArguments {
 
 	/**
 	 * Returns the arguments of {@code release.lua}.
-	 * @param mayHandOver {@code false} while holders may have yet to restore their locks
+	 * @param mayHandOver {@code false} while holders may still be restoring their locks
 	 */
 	static String[] release(String grantId, long retentionMillis, boolean mayHandOver, @Nullable Metadata metadata) {
 		return withMetadata(metadata, grantId, Long.toString(retentionMillis), mayHandOver ? "1" : "0");

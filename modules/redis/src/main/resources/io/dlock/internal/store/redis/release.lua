@@ -4,7 +4,7 @@
 -- KEYS     see keys.lua
 -- ARGV[1]  the grant id
 -- ARGV[2]  how long to retain the lock in ms, or 0
--- ARGV[3]  1 if the lock may be handed over, or 0 while holders may have yet to restore their locks
+-- ARGV[3]  1 if the lock may be handed over, or 0 while holders may still be restoring their locks
 -- Optionally, metadata to write even if the grant no longer holds the lock:
 -- ARGV[4]  its name
 -- ARGV[5]  a token of the grant

@@ -26,7 +26,7 @@ if value ~= EXPECTED then
   -- has seen neither the grant nor a later one, so any value in the lock is outdated.
   local grant_unknown = fence < last_token
 
-  -- A held lock expires on a server that lacks its renewals: one that has loaded a snapshot, or a promoted replica.
+  -- A held lock expires on a server that missed its renewals: one that has loaded a snapshot, or a promoted replica.
   -- The unchanged fence proves that this server knows of no later grant.
   local renewals_missed = RECOVERY ~= 'NONE' and not value and fence == last_token
 
