@@ -32,9 +32,9 @@ class NetworkFaultTests {
 
 	private static final Duration LONG_TTL = Duration.ofMinutes(1);
 
-	/** A script call whose only arguments are a grant and a time. */
+	/** A script call whose only arguments are a grant, a time and a flag. */
 	private static final Pattern RELEASE = Pattern
-		.compile(".*\"dlock:\\{orders}:members\" \"[^\"]+:\\d+\" \"\\d+\"\\s*");
+		.compile(".*\"dlock:\\{orders}:members\" \"[^\"]+:\\d+\" \"\\d+\" \"[01]\"\\s*");
 
 	@RegisterExtension
 	final TestApplications applications = new TestApplications(Duration.ofSeconds(3));
