@@ -48,6 +48,9 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 
 	private final AdviceOrder adviceOrder;
 
+	/** Shared by all calls, because it remembers which warnings it has logged. */
+	private final SingletonSupplier<ReactiveAdvice> reactiveAdvice;
+
 	/** The proxies that circular references have exposed early, by bean name. */
 	private final Map<String, Object> earlyProxies = new ConcurrentHashMap<>();
 
@@ -55,7 +58,8 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 	private final Map<String, Object> replacedBeans = new ConcurrentHashMap<>();
 
 	/**
-	 * Creates the post-processor. The suppliers are not used before the first call.
+	 * Creates the post-processor. The registries are not looked up before the first call.
+	 * @param reactiveAdvice invoked once, for the first bean that has a reactive method
 	 * @param interceptors the interceptors of the annotations other than {@link WithLock}
 	 * and {@link WithPermit}
 	 */
@@ -64,14 +68,13 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 			LockInterceptor... interceptors) {
 		setBeforeExistingAdvisors(true);
 		setOrder(ORDER);
-		// Shared by all calls, because it remembers which warnings it has logged.
-		Supplier<ReactiveAdvice> sharedAdvice = SingletonSupplier.of(reactiveAdvice)::obtain;
+		this.reactiveAdvice = SingletonSupplier.of(reactiveAdvice);
 		this.lockSource = attributeSource;
 		this.permitSource = attributeSource.createPermitSource();
 		LockInterceptor withPermit = new AdmissionInterceptor(WithPermit.class, this.permitSource, registry,
-				observationRegistry, sharedAdvice);
+				observationRegistry, this.reactiveAdvice::obtain);
 		LockInterceptor withLock = new AdmissionInterceptor(WithLock.class, attributeSource, registry,
-				observationRegistry, sharedAdvice);
+				observationRegistry, this.reactiveAdvice::obtain);
 		Pointcut methodsWithLock = withLock.pointcut();
 		for (LockInterceptor interceptor : interceptors) {
 			methodsWithLock = Pointcuts.union(interceptor.pointcut(), methodsWithLock);
@@ -80,7 +83,7 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 		this.advisor = new DefaultPointcutAdvisor(lockedMethods, withLock);
 		Advisor innermost = new DefaultPointcutAdvisor(
 				new ComposablePointcut(lockedMethods).intersection(ReactiveMethods.MATCHER),
-				new InnermostInterceptor(sharedAdvice));
+				new InnermostInterceptor(this.reactiveAdvice::obtain));
 		Advisor completedTransaction = new DefaultPointcutAdvisor(methodsWithLock,
 				new CompletedTransactionInterceptor(registry, new CompletedTransactionWarning()));
 		this.adviceOrder = new AdviceOrder(List.of(interceptors), withLock, withPermit, innermost,
@@ -154,6 +157,10 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 			advised.removeAdvisor(0);
 			boolean reactive = Stream.concat(lockMethods.stream(), permitMethods.stream())
 				.anyMatch(ReactiveMethods::isReactive);
+			if (reactive) {
+				// Create the advice now, so that no event loop has to wait for it.
+				this.reactiveAdvice.obtain();
+			}
 			List<Advisor> existing = List.of(advised.getAdvisors());
 			addMissingAdvisors(advised,
 					this.adviceOrder.arrange(beanName, existing, !permitMethods.isEmpty(), reactive));
