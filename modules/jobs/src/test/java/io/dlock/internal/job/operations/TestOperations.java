@@ -23,8 +23,8 @@ public final class TestOperations {
 	public static boolean markOverdueLogged(ExecutionClaimer claimer, JobDefinition job, Instant since) {
 		JobCatalog jobs = mock();
 		given(jobs.all()).willReturn(List.of(job));
-		return new JobOperations(jobs, claimer, mock()).markOverdueLogged(new JobReport(job.name(), job.key(), null,
-				TestPolicies.defaults(), false, null, since, null, JobPause.NONE, null, null));
+		return new JobOperations(jobs, claimer, mock(), mock()).markOverdueLogged(new JobReport(job.name(), job.key(),
+				null, TestPolicies.defaults(), false, null, since, null, JobPause.NONE, null, null));
 	}
 
 }
