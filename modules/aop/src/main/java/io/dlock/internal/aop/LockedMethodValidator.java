@@ -34,7 +34,7 @@ public final class LockedMethodValidator {
 	/** The equivalent types of Spring MVC, gRPC and Kotlin, which are optional. */
 	private static final Pattern DEFERRED_TYPE_NAMES = Pattern
 		.compile("org.springframework.web.(context.request.async|.*.annotation)..*|io.grpc.stub.StreamObserver"
-				+ "|kotlin.(sequences.Sequence|jvm.functions..*)|kotlinx.coroutines..*(Job|Deferred|Channel)");
+				+ "|kotlin.(sequences.Sequence|jvm.functions..*)|kotlinx.coroutines..*(Job|Deferred|Channel|Flow)");
 
 	private LockedMethodValidator() {
 	}
@@ -73,8 +73,9 @@ public final class LockedMethodValidator {
 	public static void validateReturnType(Method method, Class<?> beanClass) {
 		boolean suspending = KotlinDetector.isSuspendingFunction(method);
 		boolean reactive = ReactiveMethods.isReactive(method);
-		Assert.state(reactive || !suspending,
-				"A suspending function requires kotlinx-coroutines-reactor and kotlin-reflect. Add these dependencies");
+		boolean usesCoroutines = suspending || ReactiveMethods.isFlow(method.getReturnType());
+		Assert.state(reactive || !usesCoroutines, "A suspending function or a method that returns a Flow requires"
+				+ " kotlinx-coroutines-reactor and kotlin-reflect. Add these dependencies");
 		ResolvableType type = ResolvableType.forMethodReturnType(method, beanClass);
 		// The lock covers the method's own publisher, but not one that it emits.
 		boolean publisher = suspending ? ReactiveMethods.isFlow(type.toClass()) : reactive;

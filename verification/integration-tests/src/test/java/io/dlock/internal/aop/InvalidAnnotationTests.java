@@ -32,6 +32,7 @@ import jakarta.annotation.PreDestroy;
 import kotlin.Metadata;
 import kotlin.coroutines.Continuation;
 import kotlin.sequences.Sequence;
+import kotlinx.coroutines.flow.Flow;
 import org.assertj.core.api.Assertions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -159,6 +160,12 @@ class InvalidAnnotationTests {
 		assertRejected(SuspendingFunction.class, "requires kotlinx-coroutines-reactor and kotlin-reflect");
 	}
 
+	@ParameterizedTest
+	@ValueSource(classes = { FlowWithLock.class, FlowWithPermit.class, FlowJob.class })
+	void startupWhenMethodReturnsFlowWithoutAdapterFails(Class<?> type) {
+		assertRejected(type, "requires kotlinx-coroutines-reactor and kotlin-reflect");
+	}
+
 	@Test
 	void startupWhenInheritedImplementationHidesInterfaceAnnotationFails() {
 		assertRejected(InheritsImplementation.class, "inherits %s.job".formatted(Implementation.class.getName()));
@@ -207,7 +214,8 @@ class InvalidAnnotationTests {
 			DeferredResult<String> deferred, ResponseEntity<StreamingResponseBody> download,
 			HttpEntity<Flux<String>> reactive, Optional<CompletableFuture<String>> optional,
 			CompletableFuture<List<? extends Iterator<String>>> nested, StreamObserver<String> observer,
-			UploadObserver customObserver, CustomDeferredResult customDeferred) {
+			UploadObserver customObserver, CustomDeferredResult customDeferred, CustomFlow customFlow,
+			ResponseEntity<Flow<String>> nestedFlow) {
 	}
 
 	static <T extends Comparable<T>> void computed(int number, Page<String> page, Streamable<String> streamable,
@@ -365,6 +373,37 @@ class InvalidAnnotationTests {
 	}
 
 	abstract static class UploadObserver implements StreamObserver<String> {
+
+	}
+
+	static class CustomFlow implements Flow<String> {
+
+	}
+
+	static class FlowWithLock {
+
+		@WithLock("export")
+		Flow<String> rows() {
+			return new CustomFlow();
+		}
+
+	}
+
+	static class FlowWithPermit {
+
+		@WithPermit(key = "export", permits = "2")
+		Flow<String> rows() {
+			return new CustomFlow();
+		}
+
+	}
+
+	static class FlowJob {
+
+		@SingletonJob
+		Flow<String> rows() {
+			return new CustomFlow();
+		}
 
 	}
 
