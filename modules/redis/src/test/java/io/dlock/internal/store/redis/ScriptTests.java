@@ -284,6 +284,32 @@ class ScriptTests extends RedisTestSupport {
 		this.two.awaitNotification(KEY, 1);
 	}
 
+	/** The waiter's instance is still subscribed, so only the expiry rules it out. */
+	@Test
+	void releaseDuringHeadStartSkipsExpiredWaiter() {
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.two.queue(KEY, 1, LONG_TTL);
+		this.two.queue(KEY, 2, LONG_TTL);
+		this.server.cli("HSET", WAITING, "app:two:1", "1700000000000 1");
+		beginHeadStart(this.one);
+		this.one.release(KEY, 1);
+		Awaitility.await().until(() -> !this.two.listener().notifications().isEmpty());
+		assertThat(this.two.listener().notifications()).containsExactly(this.two.grant(KEY, 2));
+	}
+
+	/** The releasing instance has no head start, and its request is first in line. */
+	@Test
+	void releaseWhenLockIsMissingDoesNotDisplaceRestoringHolder() {
+		long token = this.one.acquire(KEY, 1, LONG_TTL).token();
+		this.two.queue(KEY, 1, LONG_TTL);
+		this.two.queue(KEY, 2, LONG_TTL);
+		this.server.deleteLock(KEY);
+		this.two.release(KEY, 1);
+		this.two.awaitNotification(KEY, 2);
+		assertThat(this.server.hasLock(KEY)).isFalse();
+		assertThat(renewAfterReconnect(1, token, LockStore.EXCLUSIVE)).isEqualTo(new RenewResult.Renewed());
+	}
+
 	/** Begins a head start that outlasts the test. */
 	private static void beginHeadStart(StoreClient client) {
 		RedisConnector connector = (RedisConnector) ReflectionTestUtils.getField(client.store(), "connector");
