@@ -71,8 +71,8 @@ import org.jspecify.annotations.Nullable;
  * <p>
  * That check is local, so a process can still pause between the check and the commit.
  * <em>Fencing</em> closes this gap by verifying the lease within the transaction. It is
- * automatic for the database of the JDBC store, and {@code dlock.fence.table} enables it
- * for other databases.
+ * automatic for the {@code DataSource} of the JDBC store, and {@code dlock.fence.table}
+ * enables it for other data sources.
  * <p>
  * Only the {@code lock} and {@code acquire} methods wait indefinitely. Inside a
  * transaction, they throw a {@link LockTimeoutException} after three TTLs, to break

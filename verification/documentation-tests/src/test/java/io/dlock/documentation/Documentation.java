@@ -38,6 +38,17 @@ final class Documentation {
 		return pages().stream().flatMap((page) -> snippets(page, language)).toList();
 	}
 
+	/**
+	 * Returns the code block that follows a comment such as {@code <!-- ini: name -->}.
+	 */
+	static String snippet(String language, String name) {
+		return snippets(language).stream()
+			.filter((snippet) -> snippet.marker().equals(language + ": " + name))
+			.findFirst()
+			.orElseThrow()
+			.text();
+	}
+
 	static List<Path> pages() {
 		Stream<Path> others = Stream
 			.of("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "verification/benchmarks/README.md",

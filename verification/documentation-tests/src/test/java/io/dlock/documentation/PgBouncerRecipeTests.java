@@ -62,12 +62,7 @@ class PgBouncerRecipeTests {
 	}
 
 	private static String snippet(String language) {
-		return Documentation.snippets(language)
-			.stream()
-			.filter((snippet) -> snippet.marker().equals(language + ": pgbouncer"))
-			.findFirst()
-			.orElseThrow()
-			.text();
+		return Documentation.snippet(language, "pgbouncer");
 	}
 
 	private static ConfigurableApplicationContext startInstance(String documented) {
