@@ -1,5 +1,6 @@
 package io.dlock.internal.actuate;
 
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
 
@@ -14,13 +15,23 @@ import io.dlock.internal.core.InternalRegistry;
  */
 public record LockHealth(String status, Map<String, ?> details) {
 
+	private static final Duration INITIAL_CONNECT_TIMEOUT = Duration.ofSeconds(10);
+
 	/**
-	 * Determines the current health.
+	 * Determines the current health. Startup does not wait for the first connection
+	 * attempt, so this method does. In WebFlux, Spring Boot invokes a blocking health
+	 * indicator outside the event loop.
 	 * @param registry the registry
 	 * @return {@code OUT_OF_SERVICE} until the store has responded once, and then
 	 * {@code UP} or {@code DOWN}
 	 */
 	public static LockHealth of(InternalRegistry registry) {
+		try {
+			registry.awaitInitialConnect(INITIAL_CONNECT_TIMEOUT);
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+		}
 		if (!registry.isRunning()) {
 			return outOfService("The lock registry is not running");
 		}

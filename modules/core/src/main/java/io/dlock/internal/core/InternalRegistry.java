@@ -29,6 +29,14 @@ public interface InternalRegistry extends LockRegistry {
 	/** Returns whether the store has connected since the registry was started. */
 	boolean isReady();
 
+	/**
+	 * Waits until the first connection attempt has succeeded or failed. The wait also
+	 * ends when a shutdown begins, and is skipped if the registry is not running.
+	 * @param timeout the maximum time to wait
+	 * @throws InterruptedException if the thread is interrupted
+	 */
+	void awaitInitialConnect(Duration timeout) throws InterruptedException;
+
 	/** Returns whether the registry is running and the store has no known outage. */
 	boolean isAvailable();
 

@@ -9,6 +9,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
@@ -85,6 +86,9 @@ final class OutageTracker {
 	/** When the first connection attempt ended, or its deadline while it is running. */
 	private volatile long initialConnectEndedAt;
 
+	/** Opens once the outcome of that attempt has been recorded, or a shutdown begins. */
+	private final CountDownLatch initialConnectWait = new CountDownLatch(1);
+
 	private volatile boolean connectedOnce;
 
 	/** When the store last reported that it was disconnected, if it ever has. */
@@ -114,6 +118,7 @@ final class OutageTracker {
 		// An instance that has just started cannot know whether an outage preceded it.
 		recordRecovery(this.connectedOnce ? 0 : this.store.maxReconnectBackoff().toNanos());
 		this.connectedOnce = true;
+		this.initialConnectWait.countDown();
 	}
 
 	/** Records that the connection was lost or could not be opened. */
@@ -121,6 +126,12 @@ final class OutageTracker {
 		this.disconnectedAt = this.timer.nanoTime();
 		endInitialConnect();
 		recordOutage(this.store.instanceId(), cause);
+		this.initialConnectWait.countDown();
+	}
+
+	/** Ends the wait for the first connection attempt, which would delay the shutdown. */
+	void shutdownStarted() {
+		this.initialConnectWait.countDown();
 	}
 
 	/**
@@ -298,6 +309,11 @@ final class OutageTracker {
 
 	boolean hasConnected() {
 		return this.connectedOnce;
+	}
+
+	/** See {@link InternalRegistry#awaitInitialConnect}. */
+	void awaitInitialConnect(Duration timeout) throws InterruptedException {
+		this.initialConnectWait.await(timeout.toNanos(), TimeUnit.NANOSECONDS);
 	}
 
 	/**
