@@ -59,14 +59,15 @@ import org.springframework.core.annotation.AliasFor;
  * A job can return a {@code Mono}, a {@code Flux} or another deferred type that Spring
  * can adapt, or be a Kotlin suspending function. It holds its lock until the work
  * terminates, without occupying the scheduler's thread. A skipped call completes empty.
+ * Reactive methods require {@code reactor-core}.
  *
  * <h2>Restrictions</h2>
  * <p>
  * The lock is applied by a proxy, so self-invocation bypasses it. Startup fails if the
  * method is private, static or final, if it has a {@link io.dlock.Lease} or
  * {@link io.dlock.LeaseGroup} parameter or a second lock annotation, or if it returns a
- * primitive other than {@code void} or any other type whose work continues after the
- * call, such as {@code Stream}. A scheduled job cannot be {@code @Retryable}: use
+ * primitive other than {@code void} or another type that is known to be lazy or
+ * asynchronous, such as {@code Stream}. A scheduled job cannot be {@code @Retryable}: use
  * {@link #maxRetries()} instead.
  * <p>
  * Durations require a unit, as in {@code 30s}, {@code 5m} or {@code PT30S}. The name, the

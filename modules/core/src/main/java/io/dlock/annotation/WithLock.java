@@ -54,13 +54,15 @@ import org.springframework.core.annotation.AliasFor;
  * but a transaction continues until it is rolled back, as long as the store still
  * reserves the lock. Cancelling the subscription stops a stream. However, a {@code Mono}
  * or suspending function that has started finishes under the lock, unless the subscriber
- * is in a transaction. See {@code ReactiveLocks}.
+ * is in a transaction. Reactive methods require {@code reactor-core}. See
+ * {@code ReactiveLocks}.
  *
  * <h2>Restrictions</h2>
  * <p>
  * The lock is applied by a proxy, so self-invocation bypasses it. Startup fails if the
- * method is private, static or final, or if it returns any other type whose work
- * continues after the call, such as {@code Stream}.
+ * method is private, static or final, or if it returns another type that is known to be
+ * lazy or asynchronous, such as {@code Stream}. dlock does not recognize every such type:
+ * the work behind a Vert.x {@code Future}, for example, runs without the lock.
  * <p>
  * This annotation can be used as a meta-annotation and on interface methods. A method can
  * have only one lock annotation, plus {@link WithPermit} if it is blocking. An overriding

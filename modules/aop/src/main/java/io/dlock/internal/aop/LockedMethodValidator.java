@@ -31,10 +31,21 @@ public final class LockedMethodValidator {
 	private static final List<Class<?>> DEFERRED_TYPES = List.of(Future.class, CompletionStage.class, Iterator.class,
 			BaseStream.class);
 
-	/** The equivalent types of Spring MVC, gRPC and Kotlin, which are optional. */
+	/**
+	 * The equivalent types of Spring MVC, gRPC, RxJava and Kotlin, which are optional.
+	 */
 	private static final Pattern DEFERRED_TYPE_NAMES = Pattern
 		.compile("org.springframework.web.(context.request.async|.*.annotation)..*|io.grpc.stub.StreamObserver"
+				+ "|io.reactivex..*Source"
 				+ "|kotlin.(sequences.Sequence|jvm.functions..*)|kotlinx.coroutines..*(Job|Deferred|Channel|Flow)");
+
+	/**
+	 * The types that can be locked only if Reactor is present. Without it, Spring may
+	 * have no adapter for them, so they are recognized by name.
+	 */
+	private static final Pattern REACTIVE_TYPE_NAMES = Pattern
+		.compile("java.util.concurrent.Flow.Publisher|org.reactivestreams.Publisher|io.smallrye.mutiny.(Uni|Multi)"
+				+ "|io.reactivex.rxjava3.core.(Flowable|Observable|Single|Maybe|Completable)");
 
 	private LockedMethodValidator() {
 	}
@@ -76,6 +87,9 @@ public final class LockedMethodValidator {
 		boolean usesCoroutines = suspending || ReactiveMethods.isFlow(method.getReturnType());
 		Assert.state(reactive || !usesCoroutines, "A suspending function or a method that returns a Flow requires"
 				+ " kotlinx-coroutines-reactor and kotlin-reflect. Add these dependencies");
+		String typeName = method.getReturnType().getName();
+		Assert.state(reactive || !REACTIVE_TYPE_NAMES.matcher(typeName).matches(), () -> "Return type " + typeName
+				+ " requires Reactor. Add the io.projectreactor:reactor-core dependency");
 		ResolvableType type = ResolvableType.forMethodReturnType(method, beanClass);
 		// The lock covers the method's own publisher, but not one that it emits.
 		boolean publisher = suspending ? ReactiveMethods.isFlow(type.toClass()) : reactive;
@@ -138,6 +152,7 @@ public final class LockedMethodValidator {
 	private static boolean extendsDeferredTypeByName(Class<?> type) {
 		Class<?> superclass = type.getSuperclass();
 		return DEFERRED_TYPE_NAMES.matcher(type.getName()).matches()
+				|| REACTIVE_TYPE_NAMES.matcher(type.getName()).matches()
 				|| (superclass != null && extendsDeferredTypeByName(superclass))
 				|| Stream.of(type.getInterfaces()).anyMatch(LockedMethodValidator::extendsDeferredTypeByName);
 	}
