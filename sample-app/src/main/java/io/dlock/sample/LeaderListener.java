@@ -16,7 +16,7 @@ import org.springframework.stereotype.Component;
  * Runs the importer while this instance is the leader. The instance takes part in the
  * election because {@code dlock.leader-election.keys} contains {@code imports}.
  * <p>
- * The importer must not start by itself, or it would run on every instance. If you
+ * The importer must not start automatically, or it would run on every instance. If you
  * replace it with a message listener container, disable {@code autoStartup}.
  */
 @Component

@@ -18,8 +18,8 @@ import org.springframework.context.ApplicationEvent;
  * }
  * </pre>
  * <p>
- * A component that such a listener starts must not start by itself, or it runs on every
- * instance. For a message listener container, disable {@code autoStartup}.
+ * A component controlled by such a listener must not start automatically, or it runs on
+ * every instance. For a message listener container, disable {@code autoStartup}.
  * <p>
  * Each permit and read lock has its own events, although concurrent ones share a fencing
  * token.

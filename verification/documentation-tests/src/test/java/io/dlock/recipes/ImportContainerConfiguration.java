@@ -18,7 +18,7 @@ class ImportContainerConfiguration {
 		RedisMessageListenerContainer container = new RedisMessageListenerContainer() {
 			@Override
 			public boolean isAutoStartup() {
-				return false; // On Spring Boot 4, you can call setAutoStartup(false).
+				return false; // On Spring Boot 4, call setAutoStartup(false) instead.
 			}
 		};
 		container.setConnectionFactory(factory);

@@ -66,7 +66,7 @@ class ListenerContainerRecipeTests {
 		}
 	}
 
-	/** These containers also run while their broker is unreachable. */
+	/** These containers run even if their broker is unreachable. */
 	@Test
 	void kafkaAndRabbitContainersRunOnlyOnLeader() {
 		try (ConfigurableApplicationContext first = startLeader(BrokerApplication.class, this::isLeader);
@@ -106,7 +106,7 @@ class ListenerContainerRecipeTests {
 					"--dlock.leader-election.keys=imports");
 	}
 
-	/** Waits for the successor to queue up, or the leader would be elected again. */
+	/** Waits until the successor is queued, so that the leader is not re-elected. */
 	private void resign(ApplicationContext leader, ApplicationContext successor) {
 		await().until(() -> !this.redis.waiters("imports").isBlank());
 		leader.getBean(LockRegistry.class).joinElection("imports").resign();

@@ -18,9 +18,8 @@ public record LockHealth(String status, Map<String, ?> details) {
 	private static final Duration INITIAL_CONNECT_TIMEOUT = Duration.ofSeconds(10);
 
 	/**
-	 * Determines the current health. Startup does not wait for the first connection
-	 * attempt, so this method does. In WebFlux, Spring Boot invokes a blocking health
-	 * indicator outside the event loop.
+	 * Determines the current health, waiting for the first connection attempt if
+	 * necessary. In WebFlux, Spring Boot invokes blocking indicators off the event loop.
 	 * @param registry the registry
 	 * @return {@code OUT_OF_SERVICE} until the store has responded once, and then
 	 * {@code UP} or {@code DOWN}

@@ -40,8 +40,8 @@ public final class LockedMethodValidator {
 				+ "|kotlin.(sequences.Sequence|jvm.functions..*)|kotlinx.coroutines..*(Job|Deferred|Channel|Flow)");
 
 	/**
-	 * The types that can be locked only if Reactor is present. Without it, Spring may
-	 * have no adapter for them, so they are recognized by name.
+	 * Reactive types that require Reactor. They are matched by name because Spring may
+	 * have no adapter for them if Reactor is missing.
 	 */
 	private static final Pattern REACTIVE_TYPE_NAMES = Pattern
 		.compile("java.util.concurrent.Flow.Publisher|org.reactivestreams.Publisher|io.smallrye.mutiny.(Uni|Multi)"
@@ -80,7 +80,7 @@ public final class LockedMethodValidator {
 				"A Spring proxy cannot intercept %s. %s".formatted(kind, remedy));
 	}
 
-	/** Rejects a method whose work would continue after the release of its lock. */
+	/** Rejects a method whose return type is known to defer its work. */
 	public static void validateReturnType(Method method, Class<?> beanClass) {
 		boolean suspending = KotlinDetector.isSuspendingFunction(method);
 		boolean reactive = ReactiveMethods.isReactive(method);

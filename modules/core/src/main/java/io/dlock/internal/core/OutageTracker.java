@@ -86,7 +86,7 @@ final class OutageTracker {
 	/** When the first connection attempt ended, or its deadline while it is running. */
 	private volatile long initialConnectEndedAt;
 
-	/** Opens once the outcome of that attempt has been recorded, or a shutdown begins. */
+	/** Opens when the first attempt has been recorded, or when a shutdown begins. */
 	private final CountDownLatch initialConnectWait = new CountDownLatch(1);
 
 	private volatile boolean connectedOnce;
@@ -129,7 +129,7 @@ final class OutageTracker {
 		this.initialConnectWait.countDown();
 	}
 
-	/** Ends the wait for the first connection attempt, which would delay the shutdown. */
+	/** Releases waiting health checks so that they do not delay the shutdown. */
 	void shutdownStarted() {
 		this.initialConnectWait.countDown();
 	}

@@ -76,7 +76,7 @@ class AdaptableReturnTypeTests {
 			.withMessageContaining(ADD_REACTOR);
 	}
 
-	/** Without this API, Spring has no adapters at all. */
+	/** Without Reactive Streams, Spring has no adapters. */
 	@ParameterizedTest
 	@ValueSource(classes = { FlowPublisherService.class, UniService.class, MultiService.class, ObservableService.class,
 			SingleService.class, MaybeService.class, CompletableService.class })
@@ -85,7 +85,7 @@ class AdaptableReturnTypeTests {
 			.withMessageContaining(ADD_REACTOR);
 	}
 
-	/** Reactor is no remedy for these types, so the message must not suggest it. */
+	/** Adding Reactor does not help here, so the message must not suggest it. */
 	@ParameterizedTest
 	@ValueSource(classes = { SubtypeService.class, NestedTypeService.class, SourceService.class })
 	void subtypeOrNestedTypeIsRejectedOnAnyClassPath(Class<?> type) {
@@ -103,7 +103,7 @@ class AdaptableReturnTypeTests {
 				beanClass);
 	}
 
-	/** Unlike a filtering class loader, this one also hides the jars from Spring. */
+	/** Hides the jars from Spring too, unlike a filtering class loader. */
 	private static URLClassLoader classPathWithout(String... artifacts) {
 		List<URL> urls = new ArrayList<>();
 		for (String entry : System.getProperty("java.class.path").split(File.pathSeparator)) {
