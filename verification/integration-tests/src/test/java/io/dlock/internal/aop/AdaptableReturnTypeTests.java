@@ -106,7 +106,7 @@ class AdaptableReturnTypeTests {
 	/** Hides the jars from Spring too, unlike a filtering class loader. */
 	private static URLClassLoader classPathWithout(String... artifacts) {
 		List<URL> urls = new ArrayList<>();
-		for (String entry : System.getProperty("java.class.path").split(File.pathSeparator)) {
+		for (String entry : System.getProperty("java.class.path").split(File.pathSeparator, -1)) {
 			Path path = Path.of(entry);
 			if (Stream.of(artifacts).noneMatch(path.getFileName().toString()::startsWith)) {
 				urls.add(toUrl(path));
