@@ -39,7 +39,8 @@ import org.jspecify.annotations.Nullable;
  * A callback is stopped if it exceeds its {@link LockOptions#maxHold() maxHold} or
  * outlasts a graceful shutdown, even if its permit has already been lost. It is also
  * stopped if an operator force-releases a permit that is still held. Its thread is then
- * interrupted, and the caller receives a {@link LockLostException}.
+ * interrupted, and the caller receives a {@link LockLostException}, or the callback's own
+ * exception with the loss as a suppressed exception.
  * <p>
  * Implementations are thread-safe.
  *

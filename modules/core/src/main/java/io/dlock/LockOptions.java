@@ -71,7 +71,8 @@ public final class LockOptions {
 	 * Returns a copy of these options with the given maximum hold time. A lease that is
 	 * held for longer is lost with {@link LossReason#MAX_HOLD_EXCEEDED} and no longer
 	 * renewed, so that a hanging thread cannot keep the lock forever. The lock remains
-	 * unavailable until the lease is closed or the TTL expires.
+	 * unavailable until the lease is closed or the TTL expires. The limit is ignored on a
+	 * reentrant acquisition.
 	 * @param maxHold the maximum hold time, measured from acquisition
 	 * @return the new options
 	 * @throws IllegalArgumentException if the duration is zero or negative

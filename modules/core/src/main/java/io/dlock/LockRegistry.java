@@ -155,7 +155,8 @@ public interface LockRegistry {
 	/**
 	 * Returns the unique ID of this instance, as it appears in the store, in events and
 	 * in the log. It consists of {@code dlock.instance-id} and a random suffix that
-	 * changes whenever the registry starts.
+	 * changes whenever the registry starts. Do not cache it, because the registry
+	 * normally starts after the beans that use it have been created.
 	 * @return the instance ID
 	 */
 	String instanceId();

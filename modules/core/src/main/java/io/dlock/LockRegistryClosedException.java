@@ -1,8 +1,8 @@
 package io.dlock;
 
 /**
- * Thrown when a lock is requested while the application context is stopped or closed, or
- * when a shutdown ends the wait for a lock.
+ * Thrown when a lock is requested while the application context is stopped or shutting
+ * down, or when a shutdown ends the wait for a lock.
  *
  * @since 0.1.0
  */

@@ -140,7 +140,8 @@ public @interface SingletonJob {
 	 * with {@link io.dlock.LossReason#MAX_HOLD_EXCEEDED}, and it becomes available to
 	 * others when the work ends or the TTL expires, whichever comes first. Work that
 	 * ignores the interrupt can therefore overlap with a retry or with the next
-	 * execution, on any instance including its own.
+	 * execution, on any instance including its own. The limit is ignored on a reentrant
+	 * call.
 	 * @return the maximum hold time, or an empty string for no limit
 	 */
 	String maxHold() default "";
