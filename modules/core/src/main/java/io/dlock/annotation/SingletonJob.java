@@ -9,8 +9,8 @@ import java.lang.annotation.Target;
 import org.springframework.core.annotation.AliasFor;
 
 /**
- * Runs a method on only one instance of the application at a time. A call acquires a
- * distributed lock, and it is skipped if the lock is held. <pre>
+ * Runs a method on only one instance of the application at a time, under a distributed
+ * lock. <pre>
  * &#64;SingletonJob("shop-report")
  * &#64;Scheduled(cron = "0 0 2 * * *", zone = "UTC")
  * void nightlyReport() {
@@ -25,8 +25,9 @@ import org.springframework.core.annotation.AliasFor;
  * All instances must use the same schedule and time zone, so a cron expression with a
  * <code>${random.…}</code> placeholder causes startup to fail. A fixed rate or delay
  * applies cluster-wide. A failed execution is retried only if {@link #maxRetries()} is
- * set, and an execution that is due while the store is unavailable is delayed.
- * {@link io.dlock.context.CurrentJob} provides the scheduled time and the attempt.
+ * set, and an execution that is due while the store is unavailable or other code holds
+ * the lock is delayed. {@link io.dlock.context.CurrentJob} provides the scheduled time
+ * and the attempt.
  * <p>
  * Annotate the task itself: the {@code @Scheduled} method, or the {@code run()} method of
  * a {@link Runnable} bean that a {@code SchedulingConfigurer} registers. Retries, late
@@ -120,8 +121,8 @@ public @interface SingletonJob {
 
 	/**
 	 * The maximum time for which a direct call waits for the lock before it is skipped.
-	 * By default it does not wait, regardless of {@code dlock.wait-timeout}. Scheduled
-	 * executions never wait.
+	 * By default it does not wait, regardless of {@code dlock.wait-timeout}. The timeout
+	 * does not apply to scheduled executions.
 	 * @return the wait timeout
 	 */
 	String waitTimeout() default "0s";
