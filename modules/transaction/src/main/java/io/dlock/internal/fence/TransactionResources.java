@@ -16,7 +16,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import org.springframework.util.ClassUtils;
 
 /**
- * Inspects the JDBC resources of a transaction manager before a transaction begins.
+ * Inspects the JDBC resources of a transaction manager.
  */
 final class TransactionResources {
 

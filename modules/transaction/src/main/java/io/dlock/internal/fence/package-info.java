@@ -9,7 +9,8 @@
  * the row only if no other holder has done so in the meantime.
  * <li>{@code FenceTable} contains the SQL.
  * <li>{@link io.dlock.internal.fence.TransactionFence} applies the fence to
- * Spring-managed transactions.
+ * Spring-managed transactions, and {@code UnfencedCommitWarning} reports those that no
+ * fence covers.
  * <li>{@code FenceTableVerifier} checks the table of {@code dlock.fence.table} at
  * startup.
  * </ol>

@@ -15,7 +15,7 @@ public record TransactionManagerPostProcessor(
 	@Override
 	public Object postProcessAfterInitialization(Object bean, String beanName) {
 		if (bean instanceof PlatformTransactionManager && bean instanceof ConfigurableTransactionManager manager) {
-			this.binding.getObject().register(manager);
+			this.binding.getObject().register(manager, beanName);
 		}
 		return bean;
 	}

@@ -1,0 +1,74 @@
+package io.dlock.internal.fence;
+
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+import io.dlock.internal.fence.TransactionFence.Result;
+import org.slf4j.LoggerFactory;
+
+import org.springframework.jdbc.datasource.JdbcTransactionObjectSupport;
+import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
+import org.springframework.transaction.TransactionExecution;
+import org.springframework.transaction.support.DefaultTransactionStatus;
+
+/**
+ * Logs a warning the first time that a transaction manager commits a writable database
+ * transaction under a lock without being fenced. Only the application knows whether that
+ * is intended, so each manager has a logger that can be disabled separately. This class
+ * is thread-safe.
+ */
+public final class UnfencedCommitWarning {
+
+	private final Object manager;
+
+	private final String managerName;
+
+	private final AtomicBoolean logged = new AtomicBoolean();
+
+	public UnfencedCommitWarning(Object manager, String managerName) {
+		this.manager = manager;
+		this.managerName = managerName;
+	}
+
+	/**
+	 * Inspects a transaction that is about to commit, without accessing the database.
+	 * @param key the key of one of the transaction's locks
+	 * @param results the results of all fences, which are empty if fencing is disabled
+	 */
+	public void logIfUnfenced(TransactionExecution transaction, String key, Set<Result> results) {
+		if (results.isEmpty() || !isUnfenced(transaction, results) || this.logged.getAndSet(true)) {
+			return;
+		}
+		String loggerName = "io.dlock.unfenced." + this.managerName;
+		String name = transaction.getTransactionName();
+		LoggerFactory.getLogger(loggerName)
+			.warn("Transaction '{}' of manager '{}' ran under lock '{}' but was not fenced, so two overlapping holders"
+					+ " can both commit. Set dlock.fence.table, and list the DataSource bean of each manager in"
+					+ " dlock.fence.data-sources. A custom EntityManagerFactory needs that bean and a JpaVendorAdapter."
+					+ " JTA transactions cannot be fenced. If this manager needs no fencing, set logging.level.{}=off",
+					name.isEmpty() ? "(unnamed)" : name, this.managerName, key, loggerName);
+	}
+
+	private boolean isUnfenced(TransactionExecution transaction, Set<Result> results) {
+		if (!(transaction instanceof DefaultTransactionStatus status) || status.isReadOnly()
+				|| status.isRollbackOnly()) {
+			return false;
+		}
+		if (!(status.getTransaction() instanceof JdbcTransactionObjectSupport jdbc)) {
+			// Among the other managers, only JTA's commits JDBC or JPA work.
+			return status.getTransaction().getClass().getName().startsWith("org.springframework.transaction.jta.");
+		}
+		if (!jdbc.hasConnectionHolder()) {
+			// Any connection that a fence has found belongs to an outer transaction.
+			return true;
+		}
+		return results.equals(Set.of(Result.NOT_APPLICABLE)) && !isUnfetched(jdbc);
+	}
+
+	private boolean isUnfetched(JdbcTransactionObjectSupport transaction) {
+		// Without the lazy proxy, requesting the connection could make JPA acquire one.
+		return TransactionResources.dataSource(this.manager) instanceof LazyConnectionDataSourceProxy
+				&& TransactionResources.isUnfetched(transaction.getConnectionHolder().getConnection());
+	}
+
+}
