@@ -69,7 +69,11 @@ import org.jspecify.annotations.Nullable;
  * {@link StaleLockException}. Use {@link LockOptions#withUntilCommit(boolean)} to opt
  * out. Read locks follow the same rules.
  * <p>
- * That check is local, so a process can still pause between the check and the commit.
+ * A transaction that begins while the thread owns the lock is verified in the same way.
+ * One that begins after an {@code acquire} method has returned is neither verified nor
+ * fenced, unless it runs in {@link Lease#run} or {@link Lease#call}.
+ * <p>
+ * The check is local, so a process can still pause between the check and the commit.
  * <em>Fencing</em> closes this gap by verifying the lease within the transaction. It is
  * automatic for the {@code DataSource} of the JDBC store, and {@code dlock.fence.table}
  * enables it for other data sources.
@@ -198,7 +202,8 @@ public interface DistributedLock extends Lock {
 	Lease currentLease();
 
 	/**
-	 * Acquires the lock as a lease, waiting if necessary.
+	 * Acquires the lock as a lease, waiting if necessary. Use {@link Lease#run} to
+	 * protect the work and the transactions that it begins.
 	 * @return the lease, which the caller must close
 	 * @throws InterruptedException if the thread is interrupted before or while waiting
 	 * @throws LockTimeoutException if the thread is in a transaction and has waited for
@@ -213,7 +218,8 @@ public interface DistributedLock extends Lock {
 
 	/**
 	 * Acquires the lock as a lease if it is free and has no waiters. The method blocks
-	 * only until the store has responded.
+	 * only until the store has responded. Use {@link Lease#run} to protect the work and
+	 * the transactions that it begins.
 	 * @return the lease, which the caller must close, or an empty {@code Optional} if the
 	 * lock is held
 	 * @throws LockLostException if the current thread owns the lock and has lost it
@@ -225,7 +231,8 @@ public interface DistributedLock extends Lock {
 	Optional<Lease> tryAcquire();
 
 	/**
-	 * Acquires the lock as a lease, waiting up to the given time.
+	 * Acquires the lock as a lease, waiting up to the given time. Use {@link Lease#run}
+	 * to protect the work and the transactions that it begins.
 	 * @param timeout the maximum time to wait; zero or less to not wait
 	 * @return the lease, which the caller must close, or an empty {@code Optional} if the
 	 * timeout elapsed
@@ -241,7 +248,8 @@ public interface DistributedLock extends Lock {
 	/**
 	 * Non-blocking variant of {@link #acquire()}. The future completes on one of dlock's
 	 * event threads, where dependent stages may block. The lease does not join the
-	 * caller's transaction unless it is used or released within that transaction.
+	 * caller's transaction unless it is used or released within that transaction. Use
+	 * {@link Lease#run} to protect the work and the transactions that it begins.
 	 * <p>
 	 * Cancelling the returned future ends the wait. If it is too late to cancel, the
 	 * caller must release the lease: <pre>
