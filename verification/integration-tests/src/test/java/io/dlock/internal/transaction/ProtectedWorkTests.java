@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -62,9 +63,12 @@ class ProtectedWorkTests {
 		List<String> row = row(holder.phrase);
 		boolean checked = row.get(2).contains("yes");
 		boolean interrupted = row.get(3).contains("yes");
-		assertThat(run(holder, ProtectedWorkTests::expireLease)).as("after a known loss")
+		// The interrupt comes from an event thread.
+		Duration interruptTimeout = interrupted ? Duration.ofSeconds(30) : Duration.ofMillis(200);
+		assertThat(run(holder, ProtectedWorkTests::expireLease, interruptTimeout)).as("after a known loss")
 			.isEqualTo(new Outcome(checked, interrupted, interrupted));
-		assertThat(run(holder, ProtectedWorkTests::commitAsOtherHolder).rejected()).as("fenced").isEqualTo(checked);
+		assertThat(run(holder, ProtectedWorkTests::commitAsOtherHolder, Duration.ZERO).rejected()).as("fenced")
+			.isEqualTo(checked);
 	}
 
 	private static List<String> row(String phrase) throws IOException {
@@ -88,7 +92,8 @@ class ProtectedWorkTests {
 		jdbc(context).update("INSERT INTO dlock_fence (id, token, version) VALUES (?, 1, 1)", RowId.of(KEY));
 	}
 
-	private static Outcome run(Holder holder, Consumer<ConfigurableApplicationContext> fault) throws Exception {
+	private static Outcome run(Holder holder, Consumer<ConfigurableApplicationContext> fault, Duration interruptTimeout)
+			throws Exception {
 		try (ConfigurableApplicationContext context = TestApplication
 			.builder(TestApplication.Application.class, FencedDataSourceTests.Application.class, Fencing.class,
 					(holder == Holder.WORKER) ? Worker.class : Service.class)
@@ -96,7 +101,8 @@ class ProtectedWorkTests {
 			jdbc(context).execute(SchemaScripts.CREATE_FENCE_TABLE);
 			jdbc(context).execute("CREATE TABLE entry (amount INT)");
 			// Runs only once, even if a leader is elected again.
-			FutureTask<Outcome> work = new FutureTask<>(() -> write(context, () -> fault.accept(context)));
+			FutureTask<Outcome> work = new FutureTask<>(
+					() -> write(context, () -> fault.accept(context), interruptTimeout));
 			try {
 				hold(holder, context, work);
 			}
@@ -107,7 +113,7 @@ class ProtectedWorkTests {
 		}
 	}
 
-	private static Outcome write(ConfigurableApplicationContext context, Runnable fault) {
+	private static Outcome write(ConfigurableApplicationContext context, Runnable fault, Duration interruptTimeout) {
 		assertThat(context.getBean(LockRegistry.class).holder(KEY)).isPresent();
 		boolean hasCurrentLock = catchThrowable(CurrentLock::assertHeld) == null;
 		AtomicBoolean interrupted = new AtomicBoolean();
@@ -116,7 +122,7 @@ class ProtectedWorkTests {
 			context.getBean(TransactionTemplate.class).executeWithoutResult((status) -> {
 				jdbc(context).update("INSERT INTO entry VALUES (1)");
 				onOtherThread(fault);
-				interrupted.set(Thread.interrupted());
+				interrupted.set(awaitInterrupt(interruptTimeout));
 			});
 		}
 		catch (StaleLockException ex) {
@@ -124,6 +130,12 @@ class ProtectedWorkTests {
 		}
 		assertThat(jdbc(context).queryForList("SELECT * FROM entry")).hasSize(rejected ? 0 : 1);
 		return new Outcome(rejected, interrupted.get(), hasCurrentLock);
+	}
+
+	private static boolean awaitInterrupt(Duration timeout) {
+		Throwable failure = catchThrowable(
+				() -> new CountDownLatch(1).await(timeout.toMillis(), TimeUnit.MILLISECONDS));
+		return failure instanceof InterruptedException;
 	}
 
 	private static void hold(Holder holder, ConfigurableApplicationContext context, Runnable work) throws Exception {
