@@ -25,9 +25,8 @@ import org.springframework.core.annotation.AliasFor;
  * All instances must use the same schedule and time zone, so a cron expression with a
  * <code>${random.…}</code> placeholder causes startup to fail. A fixed rate or delay
  * applies cluster-wide. A failed execution is retried only if {@link #maxRetries()} is
- * set, and an execution that is due while the store is unavailable or other code holds
- * the lock is delayed. {@link io.dlock.context.CurrentJob} provides the scheduled time
- * and the attempt.
+ * set. An execution is delayed if the store is unavailable or other code holds the lock.
+ * {@link io.dlock.context.CurrentJob} provides the scheduled time and the attempt.
  * <p>
  * Annotate the task itself: the {@code @Scheduled} method, or the {@code run()} method of
  * a {@link Runnable} bean that a {@code SchedulingConfigurer} registers. Retries, late

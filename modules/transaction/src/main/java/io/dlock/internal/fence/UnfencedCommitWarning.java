@@ -44,9 +44,10 @@ public final class UnfencedCommitWarning {
 		LoggerFactory.getLogger(loggerName)
 			.warn("Transaction '{}' of manager '{}' ran under lock '{}' but was not fenced, so two overlapping holders"
 					+ " can both commit. Set dlock.fence.table, and list the DataSource bean of each manager in"
-					+ " dlock.fence.data-sources. A custom EntityManagerFactory needs that bean and a JpaVendorAdapter."
-					+ " JTA transactions cannot be fenced. If this manager needs no fencing, set logging.level.{}=off",
-					name.isEmpty() ? "(unnamed)" : name, this.managerName, key, loggerName);
+					+ " dlock.fence.data-sources. Configure a custom EntityManagerFactory with a listed DataSource"
+					+ " and a JpaVendorAdapter. JTA transactions cannot be fenced. If this manager needs no fencing,"
+					+ " set logging.level.{}=off", name.isEmpty() ? "(unnamed)" : name, this.managerName, key,
+					loggerName);
 	}
 
 	private boolean isUnfenced(TransactionExecution transaction, Set<Result> results) {
@@ -55,7 +56,7 @@ public final class UnfencedCommitWarning {
 			return false;
 		}
 		if (!(status.getTransaction() instanceof JdbcTransactionObjectSupport jdbc)) {
-			// Among the other managers, only JTA's commits JDBC or JPA work.
+			// JTA is the only other kind of manager that commits JDBC or JPA work.
 			return status.getTransaction().getClass().getName().startsWith("org.springframework.transaction.jta.");
 		}
 		if (!jdbc.hasConnectionHolder()) {
