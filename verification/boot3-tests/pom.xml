@@ -142,6 +142,22 @@
 			<artifactId>kotlin-stdlib</artifactId>
 			<scope>test</scope>
 		</dependency>
+		<!-- For the first example of the reactive guide. -->
+		<dependency>
+			<groupId>org.springframework</groupId>
+			<artifactId>spring-r2dbc</artifactId>
+			<scope>test</scope>
+		</dependency>
+		<dependency>
+			<groupId>io.r2dbc</groupId>
+			<artifactId>r2dbc-h2</artifactId>
+			<scope>test</scope>
+		</dependency>
+		<dependency>
+			<groupId>io.projectreactor</groupId>
+			<artifactId>reactor-test</artifactId>
+			<scope>test</scope>
+		</dependency>
 		<!-- For transactions, with each driver and connection pool. -->
 		<dependency>
 			<groupId>org.springframework.boot</groupId>
