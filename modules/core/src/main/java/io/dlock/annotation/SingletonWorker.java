@@ -30,6 +30,10 @@ import org.springframework.core.annotation.AliasFor;
  * seconds for as long as the method keeps running. The instance does not compete for the
  * lock again until the method has returned.
  * <p>
+ * At shutdown, Spring commits the open transaction after an {@link InterruptedException}
+ * unless the transactional method sets {@code rollbackFor = Exception.class} and
+ * propagates the exception.
+ * <p>
  * The method must have no parameters and return {@code void}. It cannot be
  * {@code @Transactional}, {@code @Scheduled} or {@code @Async}, but it may call
  * transactional methods. Startup fails if its bean has a scope other than singleton, such
