@@ -56,7 +56,7 @@ public final class UnfencedCommitWarning {
 			return false;
 		}
 		if (!(status.getTransaction() instanceof JdbcTransactionObjectSupport jdbc)) {
-			// JTA is the only other kind of manager that commits JDBC or JPA work.
+			// Detects JTA, but misses third-party managers such as that of Exposed 0.61.
 			return status.getTransaction().getClass().getName().startsWith("org.springframework.transaction.jta.");
 		}
 		if (!jdbc.hasConnectionHolder()) {
