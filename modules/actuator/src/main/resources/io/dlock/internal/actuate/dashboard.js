@@ -389,10 +389,11 @@ function renderLocks() {
 	byId('locks-title').textContent = state.scan ? 'Locks' : 'Locks of this instance';
 	byId('locks-summary').textContent = truncated && !searchText()
 		? `${visible.length} shown. Search by key to find others`
-		: `${visible.length} held`;
+		: `${visible.length} ${truncated ? 'shown' : 'held'}`;
 	byId('more-locks').hidden = !truncated || state.lockLimit === MAX_LOCK_LIMIT;
 	byId('no-locks').hidden = visible.length > 0 || !state.scan;
-	byId('no-locks').textContent = searchText() ? 'No matching lock is held.' : 'No locks are held.';
+	const noneHeld = searchText() ? 'No matching lock is held.' : 'No locks are held.';
+	byId('no-locks').textContent = truncated ? 'The list is incomplete. Search for an exact key.' : noneHeld;
 }
 
 function awaitedLockRow({ key, holder, position, waiterCount }) {

@@ -42,6 +42,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Dimension;
+import org.openqa.selenium.Keys;
 import org.openqa.selenium.OutputType;
 import org.openqa.selenium.chrome.ChromeDriver;
 import org.openqa.selenium.chrome.ChromeOptions;
@@ -382,6 +383,23 @@ class DashboardBrowserTests {
 		browser.findElement(By.id("search")).sendKeys("upload-summary");
 		assertThat(text("#locks .key")).containsExactly("reports");
 		AdditionalJobs.END.countDown();
+	}
+
+	@Test
+	void incompleteListDoesNotClaimThatNoLockIsHeld() {
+		open();
+		await(() -> text("#no-locks").contains("No locks are held."));
+		// Simulates a scan that reaches its deadline before it finds a lock.
+		browser.executeScript("""
+				const original = window.fetch;
+				window.fetch = async (url, options) => url.includes('/locks?limit=')
+					? Response.json({ locks: [], truncated: true }) : original(url, options);
+				""");
+		browser.findElement(By.id("search")).sendKeys("x");
+		await(() -> browser.findElement(By.id("more-locks")).isDisplayed());
+		assertThat(text("#no-locks, #locks-summary")).noneMatch((text) -> text.contains("held"));
+		browser.findElement(By.id("search")).sendKeys(Keys.BACK_SPACE);
+		assertThat(text("#no-locks, #locks-summary")).noneMatch((text) -> text.contains("held"));
 	}
 
 	@Test
