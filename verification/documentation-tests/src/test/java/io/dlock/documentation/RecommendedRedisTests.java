@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 
 import io.dlock.documentation.Documentation.Snippet;
@@ -32,6 +33,8 @@ import static org.awaitility.Awaitility.await;
 class RecommendedRedisTests {
 
 	private static final Pattern COMMAND = Pattern.compile("(?:call|read)\\('([A-Z]+)'");
+
+	private static final Pattern INFO_FIELD = Pattern.compile("\\w+:\\w+");
 
 	@TempDir
 	private Path folder;
@@ -68,6 +71,27 @@ class RecommendedRedisTests {
 			.orElseThrow()
 			.text();
 		assertThat(acl.strip().split(" ")).contains(commands.toArray(String[]::new));
+	}
+
+	@Test
+	void documentedCommandsEnableAppendOnlyFileWithoutLosingData() {
+		// A slow snapshot postpones the rewrite, as it would with a large dataset.
+		try (RedisServer redis = RedisServer.startFromFile("rdb-key-save-delay 200000")) {
+			redis.cli("SET", "saved", "1");
+			redis.cli("BGSAVE");
+			redis.cli("SET", "unsaved", "2");
+			Documentation.snippet("sh", "enable persistence").lines().forEach((line) -> execute(redis, line));
+			redis.restart();
+			assertThat(redis.cli("MGET", "saved", "unsaved").lines()).containsExactly("1", "2");
+			assertThat(redis.cli("INFO", "persistence")).contains("aof_enabled:1");
+		}
+	}
+
+	/** Repeats a command until its response contains the fields in its comment. */
+	private static void execute(RedisServer redis, String line) {
+		String[] command = line.replaceAll("^redis-cli | +#.*", "").split(" ", -1);
+		List<String> fields = INFO_FIELD.matcher(line).results().map(MatchResult::group).toList();
+		await().until(() -> redis.cli(command).lines().toList().containsAll(fields));
 	}
 
 	private boolean starts(String configuration) throws IOException {

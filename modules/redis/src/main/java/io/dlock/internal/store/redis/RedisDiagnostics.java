@@ -47,7 +47,8 @@ final class RedisDiagnostics {
 		}
 		boolean persistenceDisabled = infoField(info, "aof_enabled").equals("0") && "".equals(config.get("save"));
 		if (persistenceDisabled) {
-			warnings.add(this.description + " loses all locks when it restarts. Set appendonly to yes");
+			warnings.add(this.description + " loses all locks when it restarts. Run CONFIG SET appendonly yes"
+					+ " on each server, wait for the rewrite to finish, and only then make the setting permanent");
 		}
 		return warnings;
 	}

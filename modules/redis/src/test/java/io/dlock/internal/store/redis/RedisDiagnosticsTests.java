@@ -35,7 +35,8 @@ class RedisDiagnosticsTests extends RedisTestSupport {
 		this.server.cli("CONFIG", "SET", "save", "");
 		assertThat(problems(one)).hasSize(2)
 			.anySatisfy((problem) -> assertThat(problem).contains("maxmemory-policy is volatile-lru"))
-			.anySatisfy((problem) -> assertThat(problem).contains("loses all locks when it restarts"));
+			.anySatisfy((problem) -> assertThat(problem).contains("loses all locks when it restarts",
+					"CONFIG SET appendonly yes"));
 	}
 
 	@Test
