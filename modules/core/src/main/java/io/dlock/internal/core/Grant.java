@@ -158,10 +158,15 @@ final class Grant {
 		this.renewalError = null;
 	}
 
-	/** Schedules a retry. A renewal with an unknown outcome extends nothing. */
+	/**
+	 * Schedules a retry. A renewal with an unknown outcome extends nothing. The time is
+	 * rounded down, because the {@link LeaseRenewer} visits all locks for each distinct
+	 * time.
+	 */
 	void onRenewalFailed(Throwable failure, long now) {
 		this.renewalError = OutageTracker.messageOf(failure);
-		this.renewAt = now + Math.min(this.definition.renewalIntervalNanos() / 4, MAX_RETRY_DELAY_NANOS);
+		long delayNanos = Math.min(this.definition.renewalIntervalNanos() / 4, MAX_RETRY_DELAY_NANOS);
+		this.renewAt = now + delayNanos - Math.floorMod(now, delayNanos / 2);
 	}
 
 	/**

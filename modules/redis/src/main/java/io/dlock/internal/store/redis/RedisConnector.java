@@ -85,6 +85,9 @@ final class RedisConnector {
 	/** Why the store is disconnected, or null while it is connected. */
 	private volatile @Nullable Throwable failure;
 
+	/** Shared, because every held lock and waiter retries several times per second. */
+	private volatile CommandNotSentException notConnected;
+
 	// The remaining fields are confined to the connector thread.
 
 	private final String addressHint;
@@ -102,6 +105,7 @@ final class RedisConnector {
 		this.confirmation = ConfirmationMode.of(settings.minAcks(), factory);
 		this.instanceId = instanceId;
 		this.listener = listener;
+		this.notConnected = createNotConnected(settings, null);
 		this.addressHint = settings.addressHint().get();
 		this.subscriptionMonitor = new SubscriptionMonitor(settings, instanceId, listener, () -> this.current);
 		this.failover = factory.isRedisSentinelAware()
@@ -148,10 +152,18 @@ final class RedisConnector {
 		if (connections != null && !connections.isLost()) {
 			return connections;
 		}
-		Throwable cause = this.failure;
+		throw this.notConnected;
+	}
+
+	private void setFailure(@Nullable Throwable cause) {
+		this.failure = cause;
+		this.notConnected = createNotConnected(this.settings, cause);
+	}
+
+	private static CommandNotSentException createNotConnected(RedisStoreSettings settings, @Nullable Throwable cause) {
 		String reason = (cause != null) ? ": " + cause.getMessage() : "";
 		boolean denied = cause != null && RedisErrors.isAccessDenied(cause);
-		throw new CommandNotSentException(this.settings.description() + " is not connected" + reason, cause, denied);
+		return new CommandNotSentException(settings.description() + " is not connected" + reason, cause, denied);
 	}
 
 	/** Abandons the current connections. The next ones may lead to another server. */
@@ -207,7 +219,7 @@ final class RedisConnector {
 	}
 
 	private void reportFailure(Throwable cause) {
-		this.failure = cause;
+		setFailure(cause);
 		if (!isStopped()) {
 			this.listener.disconnected(cause);
 		}
@@ -265,7 +277,7 @@ final class RedisConnector {
 			long connectedAt = System.nanoTime();
 			giveRenewalsHeadStart(connections, connectedAt);
 			this.current = connections;
-			this.failure = null;
+			setFailure(null);
 			if (isStopped()) {
 				return new RedisConnectionException("the store was stopped");
 			}
