@@ -109,7 +109,7 @@ abstract class ConnectionSet implements AutoCloseable {
 		long delayNanos = switch (script) {
 			case ACQUIRE ->
 				Math.max(acquireNotBeforeNanos(keys[0]) - System.nanoTime(), this.gracePeriod.remainingNanos());
-			case DESCRIBE, REVOKE -> this.gracePeriod.remainingNanos();
+			case DESCRIBE, FIND_GRANTS, REVOKE -> this.gracePeriod.remainingNanos();
 			case RELEASE, RENEW, RESTORE, PUBLISH -> 0;
 		};
 		return (delayNanos <= 0) ? send(script, keys, arguments) : sendAfter(delayNanos, script, keys, arguments);

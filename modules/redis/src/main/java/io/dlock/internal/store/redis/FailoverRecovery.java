@@ -7,11 +7,10 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 
-import io.dlock.LockHolder;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore.AcquireRequest;
-import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.Metadata;
 import io.dlock.internal.store.LockStore.ReleaseRequest;
 import io.dlock.internal.store.StoreListener;
@@ -43,9 +42,6 @@ final class FailoverRecovery {
 
 	/** A write is remembered for at least as long as a former master accepts writes. */
 	private static final Duration MIN_RECORD_LIFETIME = MasterConfiguration.DEMOTION_TIME;
-
-	/** Locks beyond this limit are freed by their TTL. */
-	private static final int MAX_SCANNED_LOCKS = 10_000;
 
 	private final RedisKeys keys;
 
@@ -182,27 +178,26 @@ final class FailoverRecovery {
 	/**
 	 * Reports each grant that the new master attributes to this instance. The listener
 	 * forwards them to {@code ActiveLocks}, which releases those that are no longer in
-	 * use. If the scan fails, they expire instead.
+	 * use. If the scan fails or takes more than two command timeouts, the remaining ones
+	 * expire instead.
+	 * <p>
+	 * All instances scan at the same time, on the connections that carry their renewals.
+	 * Each therefore sends one command at a time, and lets Redis filter a whole batch.
 	 */
 	void reportOwnLocks(ConnectionSet master, StoreListener listener) {
-		LockScan scan = new LockScan(this.keys, MAX_SCANNED_LOCKS, master.timeout());
-		CompletableFuture<Void> unused = scan.run(master).thenAccept((listing) -> {
-			for (LockStatus lock : listing.locks()) {
-				reportIfOwn(lock, listener);
-			}
-		});
+		CompletableFuture<Boolean> unused = new LockScan(this.keys, master.timeout().multipliedBy(2))
+			.forEachBatch(master, (names) -> reportOwnLocks(master, names, listener).thenApply((reported) -> true));
 	}
 
-	private void reportIfOwn(LockStatus lock, StoreListener listener) {
-		lock.members().stream().filter((id) -> id.instanceId().equals(this.instanceId)).forEach(listener::changed);
-		LockHolder holder = lock.holder();
-		if (holder == null || !holder.instanceId().equals(this.instanceId)) {
-			return;
+	private CompletableFuture<Void> reportOwnLocks(ConnectionSet master, List<String> names, StoreListener listener) {
+		if (names.isEmpty()) {
+			return CompletableFuture.completedFuture(null);
 		}
-		GrantId id = GrantId.of(holder);
-		if (!id.isRetained()) {
-			listener.changed(id);
-		}
+		String[] lockKeys = names.stream()
+			.flatMap((name) -> Stream.of(this.keys.lock(name), this.keys.members(name)))
+			.toArray(String[]::new);
+		return master.run(LockScript.FIND_GRANTS, lockKeys, this.instanceId)
+			.thenAccept((reply) -> ScriptReplies.toGrantIds(names, reply).forEach(listener::changed));
 	}
 
 	private record MetadataId(String key, String name) {

@@ -2,9 +2,11 @@ package io.dlock.internal.store.redis;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 import io.dlock.internal.store.CorruptLockDataException;
@@ -26,53 +28,58 @@ final class LockScan {
 
 	private final RedisKeys keys;
 
-	private final int limit;
-
 	private final long deadlineNanos;
 
-	/** The names of the locks found so far, on any master. */
-	private final Set<String> names = ConcurrentHashMap.newKeySet();
-
-	LockScan(RedisKeys keys, int limit, Duration timeout) {
+	LockScan(RedisKeys keys, Duration timeout) {
 		this.keys = keys;
-		this.limit = limit;
 		this.deadlineNanos = System.nanoTime() + timeout.toNanos();
 	}
 
-	/** Finds and describes the locks. */
-	CompletableFuture<LockListing> run(ConnectionSet connections) {
+	/** Finds and describes up to the given number of locks. */
+	CompletableFuture<LockListing> list(ConnectionSet connections, int limit) {
+		Set<String> names = ConcurrentHashMap.newKeySet();
+		return forEachBatch(connections, (batch) -> {
+			names.addAll(batch);
+			return CompletableFuture.completedFuture(names.size() <= limit);
+		}).thenCompose((complete) -> describeAll(connections, names.stream().limit(limit), complete));
+	}
+
+	/**
+	 * Finds the names of the locks, one batch at a time on each master.
+	 * @param action processes a batch, and returns whether to continue
+	 * @return whether the scan is complete
+	 */
+	CompletableFuture<Boolean> forEachBatch(ConnectionSet connections,
+			Function<List<String>, CompletableFuture<Boolean>> action) {
 		Stream<CompletableFuture<Boolean>> scans = connections.masterCommands()
 			.stream()
-			.map((master) -> master.thenCompose((commands) -> scan(commands, ScanCursor.INITIAL)));
-		return Futures.allAsList(scans).thenCompose((complete) -> describeAll(connections, !complete.contains(false)));
+			.map((master) -> master.thenCompose((commands) -> scan(commands, ScanCursor.INITIAL, action)));
+		return Futures.allAsList(scans).thenApply((complete) -> !complete.contains(false));
 	}
 
 	/** Scans a master from the given cursor, and returns whether the scan is complete. */
-	private CompletableFuture<Boolean> scan(RedisAsyncCommands<String, String> master, ScanCursor cursor) {
+	private CompletableFuture<Boolean> scan(RedisAsyncCommands<String, String> master, ScanCursor cursor,
+			Function<List<String>, CompletableFuture<Boolean>> action) {
 		ScanArgs arguments = ScanArgs.Builder.limit(BATCH_SIZE).match(this.keys.pattern());
 		return master.scan(cursor, arguments).toCompletableFuture().thenCompose((batch) -> {
-			for (String key : batch.getKeys()) {
-				String name = this.keys.nameOf(key);
-				if (name != null) {
-					this.names.add(name);
+			List<String> names = batch.getKeys().stream().map(this.keys::nameOf).filter(Objects::nonNull).toList();
+			return action.apply(names).thenCompose((proceed) -> {
+				boolean timedOut = System.nanoTime() - this.deadlineNanos > 0;
+				if (batch.isFinished() || !proceed || timedOut) {
+					return CompletableFuture.completedFuture(batch.isFinished() && proceed);
 				}
-			}
-			boolean limitExceeded = this.names.size() > this.limit;
-			boolean timedOut = System.nanoTime() - this.deadlineNanos > 0;
-			if (batch.isFinished() || limitExceeded || timedOut) {
-				return CompletableFuture.completedFuture(batch.isFinished() && !limitExceeded);
-			}
-			return scan(master, batch);
+				return scan(master, batch, action);
+			});
 		});
 	}
 
-	private CompletableFuture<LockListing> describeAll(ConnectionSet connections, boolean complete) {
-		return Futures.allAsList(this.names.stream().limit(this.limit).map((name) -> describe(connections, name)))
-			.thenApply((locks) -> {
-				// A lock may have been released since the scan found it.
-				List<LockStatus> held = locks.stream().filter((lock) -> lock.holder() != null).toList();
-				return new LockListing(held, complete);
-			});
+	private CompletableFuture<LockListing> describeAll(ConnectionSet connections, Stream<String> names,
+			boolean complete) {
+		return Futures.allAsList(names.map((name) -> describe(connections, name))).thenApply((locks) -> {
+			// A lock may have been released since the scan found it.
+			List<LockStatus> held = locks.stream().filter((lock) -> lock.holder() != null).toList();
+			return new LockListing(held, complete);
+		});
 	}
 
 	/** Describes a lock. One lock with corrupt keys must not fail the whole listing. */

@@ -23,7 +23,7 @@ import org.springframework.data.redis.core.script.DigestUtils;
  */
 enum LockScript {
 
-	ACQUIRE, RELEASE, RENEW, RESTORE, REVOKE, DESCRIBE, PUBLISH;
+	ACQUIRE, RELEASE, RENEW, RESTORE, REVOKE, DESCRIBE, FIND_GRANTS, PUBLISH;
 
 	private static final String INCLUDE_DIRECTIVE = "--#include ";
 
@@ -40,10 +40,16 @@ enum LockScript {
 				if (!(failure instanceof RedisNoScriptException)) {
 					return CompletableFuture.failedFuture(failure);
 				}
-				// The client's script charset may differ from that of the digest.
-				byte[] script = this.source.getBytes(StandardCharsets.UTF_8);
-				return commands.eval(script, ScriptOutputType.MULTI, keys, arguments);
+				return runSource(commands, keys, arguments);
 			});
+	}
+
+	/** Runs the script by its source, which Redis then caches. */
+	CompletableFuture<List<Object>> runSource(RedisScriptingAsyncCommands<String, String> commands, String[] keys,
+			String... arguments) {
+		// The client's script charset may differ from that of the digest.
+		byte[] script = this.source.getBytes(StandardCharsets.UTF_8);
+		return commands.<List<Object>>eval(script, ScriptOutputType.MULTI, keys, arguments).toCompletableFuture();
 	}
 
 	private static String load(String file) {

@@ -199,7 +199,8 @@ public class RedisLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<LockListing> listLocks(int limit) {
-		return execute(new LockScan(this.keys, limit, this.commandTimeout.dividedBy(2))::run);
+		LockScan scan = new LockScan(this.keys, this.commandTimeout.dividedBy(2));
+		return execute((connections) -> scan.list(connections, limit));
 	}
 
 	@Override

@@ -72,6 +72,14 @@ final class ScriptReplies {
 		return new LockStatus(holder, waiters, metadata, time, members);
 	}
 
+	/** Parses the reply of {@code find_grants.lua} for the locks with the given keys. */
+	static List<GrantId> toGrantIds(List<String> keys, List<Object> reply) {
+		return reply.stream()
+			.map((element) -> (List<?>) element)
+			.map((grant) -> GrantId.parse(keys.get((int) longAt(grant, 0)), stringAt(grant, 1)))
+			.toList();
+	}
+
 	/** Returns the status of a lock that has a key of the wrong Redis type. */
 	static LockStatus corruptStatus(String key) {
 		return new LockStatus(toHolder(key, "", NO_EXPIRY), List.of(), Map.of(), Instant.EPOCH);

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
@@ -29,6 +30,8 @@ final class ServerConnections extends ConnectionSet {
 
 	/** Dedicated to {@code WAIT}, which blocks. Present only if there is a barrier. */
 	private final @Nullable StatefulRedisConnection<String, String> barrierConnection;
+
+	private final AtomicBoolean renewalSent = new AtomicBoolean();
 
 	/**
 	 * Opens the connections, blocking until they are established.
@@ -98,7 +101,12 @@ final class ServerConnections extends ConnectionSet {
 
 	@Override
 	CompletableFuture<List<Object>> send(LockScript script, String[] keys, String... arguments) {
-		return sendMonitored(this.connection, () -> withTimeout(script.run(this.connection.async(), keys, arguments)),
+		// A new master has not cached the script, so each of the renewals that follow a
+		// reconnect would otherwise fail and be resent with the source.
+		boolean withSource = script == LockScript.RENEW && !this.renewalSent.getAndSet(true);
+		RedisAsyncCommands<String, String> commands = this.connection.async();
+		return sendMonitored(this.connection, () -> withTimeout(
+				withSource ? script.runSource(commands, keys, arguments) : script.run(commands, keys, arguments)),
 				this::abandonAsUnresponsive);
 	}
 

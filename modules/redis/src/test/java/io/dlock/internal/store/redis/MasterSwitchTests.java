@@ -1,7 +1,9 @@
 package io.dlock.internal.store.redis;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
@@ -16,7 +18,9 @@ import io.dlock.internal.store.RecordingListener;
 import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreClient;
 import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
+import io.dlock.testing.CommandRecorder;
 import io.dlock.testing.PortAllocator;
+import io.dlock.testing.RedisDocumentation;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
 import io.dlock.testing.TestConnectionFactories;
@@ -157,6 +161,45 @@ class MasterSwitchTests extends RedisTestSupport {
 		client.release(KEY, 1);
 		announceFailover(0, 1, 2);
 		client.awaitNotification(KEY, 1);
+	}
+
+	@Test
+	void renewalsSendTheirScriptToNewMasterOnce() {
+		StoreClient client = connect("a");
+		RenewRequest held = client.renewal(KEY, 1, client.acquire(KEY, 1, LONG_TTL), LONG_TTL);
+		client.renew(held);
+		announceFailover(0, 1, 2);
+		awaitSwitch(client);
+		try (CommandRecorder recorder = this.promoted.record()) {
+			assertThat(Stream.generate(() -> client.store().renew(held)).limit(50).toList())
+				.allSatisfy((renewal) -> assertThat(renewal).succeedsWithin(TEN_SECONDS));
+			assertThat(recorder.commands(this.promoted).stream().filter((line) -> line.contains(FENCE)).count())
+				.isEqualTo(50);
+		}
+	}
+
+	@Test
+	void cleanupFindsOwnGrantsWithoutScriptPerLock() throws IOException {
+		this.promoted.cli("EVAL", """
+				for i = 1, 500 do
+				  redis.call('SET', 'dlock:{lock' .. i .. '}', 'a:1:' .. i .. ' 1')
+				  redis.call('SET', 'dlock:{group' .. i .. '}', 'shared:1 1')
+				  redis.call('ZADD', 'dlock:{group' .. i .. '}:members', 9e12, 'ab:' .. i)
+				end
+				redis.call('MSET', 'dlock:{lock1}', 'a:1 1', 'dlock:{lock2}', 'a:0 1', 'dlock:{group1}:members', '')
+				redis.call('HSET', 'dlock:{corrupt}', 'a', 'b')
+				return redis.call('ZADD', 'dlock:{group2}:members', 9e12, 'a:2')""", "0");
+		StoreClient client = connect("a");
+		try (CommandRecorder recorder = this.promoted.record()) {
+			announceFailover(0, 1, 2);
+			await().untilAsserted(() -> assertThat(client.listener().notifications())
+				.containsExactlyInAnyOrder(new GrantId("lock1", "a", 1), new GrantId("group2", "a", 2)));
+			assertThat(recorder.commands(this.promoted).stream().filter((line) -> line.contains("\"EVAL")).count())
+				.isLessThan(100);
+			List<String> acl = RedisDocumentation.user("<!-- conf: rights -->");
+			assertThat(recorder.commandsInScripts(this.promoted))
+				.allMatch((command) -> acl.contains("+" + command.toLowerCase(Locale.ROOT)));
+		}
 	}
 
 	@Test
