@@ -15,7 +15,8 @@ public enum FailureReason {
 	HELD,
 
 	/**
-	 * The lock was still held when the wait timeout elapsed.
+	 * The wait timeout elapsed while the lock was held, or while the request was waiting
+	 * behind a burst of other requests.
 	 */
 	TIMED_OUT,
 

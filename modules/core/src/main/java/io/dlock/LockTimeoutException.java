@@ -2,7 +2,8 @@ package io.dlock;
 
 /**
  * Thrown when a lock is still held by another thread or instance after the maximum wait
- * time has elapsed. The work that requires the lock has not started.
+ * time has elapsed, or when the request is still waiting behind a burst of other
+ * requests. The work that requires the lock has not started.
  *
  * @since 0.1.0
  */

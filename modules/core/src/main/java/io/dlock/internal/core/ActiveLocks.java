@@ -25,6 +25,8 @@ final class ActiveLocks implements LockStateMachine.Owner {
 
 	private final StoreClient store;
 
+	private final CommandQueue commands;
+
 	private final OutageTracker outageTracker;
 
 	private final ReleaseRetrier releaseRetrier;
@@ -58,12 +60,13 @@ final class ActiveLocks implements LockStateMachine.Owner {
 
 	private volatile Predicate<Waiter> rejectedWaiters = (waiter) -> false;
 
-	ActiveLocks(StoreClient store, OutageTracker outageTracker, ReleaseRetrier releaseRetrier, Timer timer,
-			EventPublisher events, ThreadLeases threadLeases) {
+	ActiveLocks(StoreClient store, CommandQueue commands, OutageTracker outageTracker, ReleaseRetrier releaseRetrier,
+			Timer timer, EventPublisher events, ThreadLeases threadLeases) {
 		this.store = store;
+		this.commands = commands;
 		this.outageTracker = outageTracker;
 		this.releaseRetrier = releaseRetrier;
-		this.leaseRenewer = new LeaseRenewer(store, outageTracker, timer, this.stateMachines.values());
+		this.leaseRenewer = new LeaseRenewer(commands, outageTracker, timer, this.stateMachines.values());
 		this.permits = new OpenPermits(timer, events);
 		this.timer = timer;
 		this.events = events;
@@ -142,7 +145,7 @@ final class ActiveLocks implements LockStateMachine.Owner {
 
 	LockStateMachine stateMachine(String key, @Nullable GrantId sharedId) {
 		return this.stateMachines.computeIfAbsent((sharedId != null) ? sharedId : key,
-				(absent) -> new LockStateMachine(key, sharedId, this, this.store, this.outageTracker,
+				(absent) -> new LockStateMachine(key, sharedId, this, this.store, this.commands, this.outageTracker,
 						this.releaseRetrier, this.leaseRenewer, this.timer));
 	}
 

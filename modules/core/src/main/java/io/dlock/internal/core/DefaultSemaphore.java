@@ -166,7 +166,7 @@ public final class DefaultSemaphore implements DistributedSemaphore {
 	}
 
 	private LockTimeoutException timeoutException(Duration timeout, boolean heldByCaller) {
-		String message = "Semaphore '%s' had no free permit (limit %s) within the wait timeout of %s".formatted(key(),
+		String message = "Semaphore '%s' granted no permit (limit %s) within the wait timeout of %s".formatted(key(),
 				permits(), timeout);
 		String hint = ". The caller already holds a permit of this semaphore, and every acquisition takes another."
 				+ " Avoid the nested call, or give it a separate key";

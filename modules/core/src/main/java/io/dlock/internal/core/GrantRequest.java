@@ -25,10 +25,13 @@ final class GrantRequest {
 
 	private final LeaseDefinition definition;
 
+	/** Whether a command is waiting for its turn in the {@link CommandQueue}. */
+	private boolean awaitingTurn;
+
 	/** Whether a command has been sent and its response is outstanding. */
 	private boolean inFlight;
 
-	/** The number of commands that have been sent, which identifies the latest one. */
+	/** The number of commands so far, which identifies the latest one. */
 	private long commandCount;
 
 	/** Whether the outstanding response may be stale, which requires a resend. */
@@ -75,6 +78,10 @@ final class GrantRequest {
 		return this.definition;
 	}
 
+	boolean isAwaitingTurn() {
+		return this.awaitingTurn;
+	}
+
 	boolean isInFlight() {
 		return this.inFlight;
 	}
@@ -105,11 +112,20 @@ final class GrantRequest {
 		return this.queued != null && !this.queued.notified();
 	}
 
+	CommandQueue.Kind commandKind() {
+		return (this.queued != null) ? CommandQueue.Kind.QUERY : CommandQueue.Kind.ACQUISITION;
+	}
+
 	// Transitions
 
-	void onSent() {
-		this.inFlight = true;
+	void onAwaitingTurn() {
+		this.awaitingTurn = true;
 		this.commandCount++;
+	}
+
+	void onSent() {
+		this.awaitingTurn = false;
+		this.inFlight = true;
 	}
 
 	/** Records that the outstanding response may be stale. */

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaseRenewer {
 
-	private final StoreClient store;
+	private final CommandQueue commands;
 
 	private final OutageTracker outageTracker;
 
@@ -33,8 +33,9 @@ final class LeaseRenewer {
 	 * Creates a renewer.
 	 * @param holders a live, thread-safe view of the state machines
 	 */
-	LeaseRenewer(StoreClient store, OutageTracker outageTracker, Timer timer, Iterable<? extends GrantHolder> holders) {
-		this.store = store;
+	LeaseRenewer(CommandQueue commands, OutageTracker outageTracker, Timer timer,
+			Iterable<? extends GrantHolder> holders) {
+		this.commands = commands;
 		this.outageTracker = outageTracker;
 		this.timer = timer;
 		this.holders = holders;
@@ -77,17 +78,20 @@ final class LeaseRenewer {
 		if (delayNanos != Long.MAX_VALUE) {
 			scheduleCheck(now + delayNanos);
 		}
-		due.forEach((grant, holder) -> renew(holder, grant, now));
+		due.forEach((grant, holder) -> this.commands.submit(grant.id().key(), CommandQueue.Kind.RENEWAL,
+				(turn) -> renew(turn, holder, grant)));
 	}
 
-	private void renew(GrantHolder holder, Grant grant, long sentAt) {
-		String key = grant.id().key();
+	private void renew(CommandQueue.Turn turn, GrantHolder holder, Grant grant) {
+		if (!holder.holds(grant)) { // The lease has ended while the renewal was waiting.
+			return;
+		}
+		long sentAt = this.timer.nanoTime();
 		boolean afterReconnect = this.outageTracker.hasDisconnectedSince(grant.lastSuccessSentAt());
-		this.store.send((store) -> store.renew(grant.createRenewRequest(afterReconnect)))
-			.whenComplete((result, failure) -> {
-				Throwable cause = this.outageTracker.recordFailure(key, failure);
-				holder.onRenewResponse(grant, sentAt, result, cause);
-			});
+		turn.send((store) -> store.renew(grant.createRenewRequest(afterReconnect)), (result, failure) -> {
+			Throwable cause = this.outageTracker.recordFailure(grant.id().key(), failure);
+			holder.onRenewResponse(grant, sentAt, result, cause);
+		});
 	}
 
 	/** The side of a {@link LockStateMachine} that takes part in renewals. */
@@ -99,6 +103,9 @@ final class LeaseRenewer {
 		 * none
 		 */
 		long collectDueRenewal(long now, Map<Grant, GrantHolder> due);
+
+		/** Returns whether the grant backs a lease that has not ended. */
+		boolean holds(Grant grant);
 
 		void onRenewResponse(Grant grant, long sentAt, @Nullable RenewResult result, @Nullable Throwable failure);
 

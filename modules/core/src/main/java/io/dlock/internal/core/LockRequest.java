@@ -71,7 +71,7 @@ public record LockRequest(List<DistributedLock> locks, Duration timeout) impleme
 	}
 
 	static LockTimeoutException timeoutException(DistributedLock lock, Duration timeout) {
-		String message = "Lock '%s' was still held after the wait timeout of %s".formatted(lock.key(), timeout);
+		String message = "Lock '%s' was not acquired within the wait timeout of %s".formatted(lock.key(), timeout);
 		if (lock instanceof DefaultDistributedLock defaultLock) {
 			List<String> heldKeys = defaultLock.threadLeases().deadlockCandidates();
 			if (!heldKeys.isEmpty()) {

@@ -82,6 +82,8 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 
 	private final StoreClient store;
 
+	private final CommandQueue commands;
+
 	private final OutageTracker outageTracker;
 
 	private final ReleaseRetrier releaseRetrier;
@@ -106,12 +108,13 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 
 	private volatile @Nullable Long respondedAt;
 
-	LockStateMachine(String key, @Nullable GrantId sharedId, Owner owner, StoreClient store,
+	LockStateMachine(String key, @Nullable GrantId sharedId, Owner owner, StoreClient store, CommandQueue commands,
 			OutageTracker outageTracker, ReleaseRetrier releaseRetrier, LeaseRenewer leaseRenewer, Timer timer) {
 		this.key = key;
 		this.sharedId = sharedId;
 		this.owner = owner;
 		this.store = store;
+		this.commands = commands;
 		this.outageTracker = outageTracker;
 		this.releaseRetrier = releaseRetrier;
 		this.leaseRenewer = leaseRenewer;
@@ -162,15 +165,12 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 		return this.lease != null || (!isRequestFailing() && this.waiters.stream().anyMatch(Waiter::canWait));
 	}
 
-	/**
-	 * Handles the timeout of a waiter. Without notifications, the lock may have become
-	 * free since the last poll, so the waiter stays for one more response.
-	 */
+	/** Handles the timeout of a waiter, which may stay for one more response. */
 	@Override
 	public void onTimeout(Waiter waiter) {
 		transition(() -> {
 			GrantRequest current = this.request;
-			if (this.lease != null || current == null || !(current.isPolling() || isJustSubmitted())) {
+			if (this.lease != null || current == null || !isWorthAwaiting(current)) {
 				dequeue(waiter, FailureReason.TIMED_OUT);
 				return;
 			}
@@ -182,12 +182,18 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 	}
 
 	/**
-	 * Returns whether a shared request awaits its first response. Its waiter stays until
-	 * then, because under overload every waiter is submitted just before its timeout, and
-	 * none would get a permit.
+	 * Returns whether a waiter that has timed out stays for the next response, which it
+	 * never does if the command has to wait for its turn. Without notifications, the lock
+	 * may have become free since the last poll. The first response is awaited too,
+	 * because under overload every request is sent just before its timeout, and none
+	 * would succeed.
 	 */
-	private boolean isJustSubmitted() {
-		return this.sharedId != null && queueEntry() == null && !isRequestFailing();
+	private boolean isWorthAwaiting(GrantRequest request) {
+		if (!request.isInFlight() && this.commands.isFull(this.key, request.commandKind())) {
+			return false;
+		}
+		return request.isPolling() || (request.queueEntry() == null && request.failure() == null
+				&& (this.sharedId != null || this.outageTracker.isBusy(this.key)));
 	}
 
 	/**
@@ -213,7 +219,7 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 			}
 			GrantRequest current = requireRequest();
 			boolean storeUnavailable = reason == FailureReason.TIMED_OUT
-					&& (!waiter.hasWaitStarted() || isRequestFailing());
+					&& waiter.isTimeoutAnOutage(isRequestFailing());
 			if (storeUnavailable) {
 				waiter.finish(Waiter.Outcome.unavailable(current.failure()));
 				releaseIfUnneeded();
@@ -255,22 +261,33 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 		sendAcquire(this.request);
 	}
 
-	/** Sends a request now, or after the response if it is already in flight. */
+	/** Sends a request in its turn, or after the response if it is already in flight. */
 	private void sendAcquire(GrantRequest request) {
 		if (request.isInFlight()) {
 			request.resendAfterResponse();
+		}
+		else if (!request.isAwaitingTurn()) {
+			request.cancelPoll();
+			CommandQueue.Kind kind = request.commandKind();
+			defer(() -> this.commands.submit(this.key, kind, (turn) -> transition(() -> onTurn(request, turn))));
+			request.onAwaitingTurn();
+		}
+	}
+
+	/**
+	 * Sends a request, unless its waiters have left. This is a transition, so that the
+	 * request is sent either before its release or not at all.
+	 */
+	private void onTurn(GrantRequest request, CommandQueue.Turn turn) {
+		if (request != this.request) {
 			return;
 		}
-		request.cancelPoll();
 		AcquireRequest command = createCommand(request);
 		long sentAt = this.timer.nanoTime();
-		defer(() -> {
-			CompletionStage<?> unused = this.store.send((store) -> store.acquire(command))
-				.whenComplete((result, failure) -> {
-					Throwable cause = this.outageTracker.recordFailure(this.key, failure);
-					transition(() -> onAcquireResponse(request, sentAt, result, cause));
-				});
-		});
+		defer(() -> turn.send((store) -> store.acquire(command), (result, failure) -> {
+			Throwable cause = this.outageTracker.recordFailure(this.key, failure);
+			transition(() -> onAcquireResponse(request, sentAt, result, cause));
+		}));
 		// Last, because no response would arrive if the code above threw.
 		request.onSent();
 	}
@@ -480,6 +497,9 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 	 */
 	@Override
 	public long collectDueRenewal(long now, Map<Grant, LeaseRenewer.GrantHolder> due) {
+		if (this.lease == null) { // Skips the waiters of a burst without locking.
+			return Long.MAX_VALUE;
+		}
 		return transition(() -> {
 			if (this.lease == null) {
 				return Long.MAX_VALUE;
@@ -494,6 +514,14 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 			}
 			return grant.nextCheckAt() - now;
 		});
+	}
+
+	/**
+	 * Takes the lock, because a local handover ends one lease before it starts the next.
+	 */
+	@Override
+	public boolean holds(Grant grant) {
+		return this.guard.withLock(() -> this.lease != null && this.lease.grant() == grant && this.lease.isValid());
 	}
 
 	@Override

@@ -83,6 +83,9 @@ final class OutageTracker {
 	/** The current outages by server. */
 	private final Map<String, Outage> outages = new ConcurrentHashMap<>();
 
+	/** When each server last responded while commands were waiting for their turn. */
+	private final Map<String, Long> backlogResponses = new ConcurrentHashMap<>();
+
 	/** When the first connection attempt ended, or its deadline while it is running. */
 	private volatile long initialConnectEndedAt;
 
@@ -158,6 +161,17 @@ final class OutageTracker {
 	}
 
 	/**
+	 * Records that a server has responded while commands wait in the
+	 * {@link CommandQueue}. A response during an outage does not count, because a server
+	 * may accept releases while it rejects acquisitions.
+	 */
+	void recordBacklogResponse(String server) {
+		if (!this.outages.containsKey(server)) {
+			this.backlogResponses.put(server, this.timer.nanoTime());
+		}
+	}
+
+	/**
 	 * A command that was not sent reveals nothing new about the server, and corrupt data
 	 * or write contention affects only one lock.
 	 */
@@ -166,7 +180,7 @@ final class OutageTracker {
 				|| cause instanceof ConcurrentModificationException);
 	}
 
-	private static @Nullable Throwable unwrap(@Nullable Throwable failure) {
+	static @Nullable Throwable unwrap(@Nullable Throwable failure) {
 		return (failure instanceof CompletionException) ? failure.getCause() : failure;
 	}
 
@@ -325,6 +339,20 @@ final class OutageTracker {
 		long now = this.timer.nanoTime();
 		long waitedNanos = Math.max(0, Math.min(now - since, now - this.initialConnectEndedAt));
 		return this.settings.commandTimeout().toNanos() - waitedNanos;
+	}
+
+	/**
+	 * Returns what remains of the command timeout since the server of a key last worked
+	 * on a backlog. While this is positive, the lack of a response is not an outage.
+	 */
+	long untilBacklogTimeoutNanos(String key) {
+		Long respondedAt = this.backlogResponses.get(this.store.server(key));
+		return (respondedAt != null) ? untilCommandTimeoutNanos(respondedAt) : 0;
+	}
+
+	/** Returns whether the server of a key is available and working on a backlog. */
+	boolean isBusy(String key) {
+		return untilBacklogTimeoutNanos(key) > 0 && !this.outages.containsKey(this.store.server(key));
 	}
 
 	/** Returns how long the server of a key has been unavailable, or zero. */

@@ -16,6 +16,7 @@ import io.dlock.Leadership;
 import io.dlock.internal.store.CorruptLockDataException;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore;
+import io.dlock.internal.store.LockStore.LockListing;
 import io.dlock.internal.store.LockStore.Metadata;
 import io.dlock.internal.store.LockStore.ReleaseRequest;
 import io.dlock.internal.store.StoreListener;
@@ -41,6 +42,8 @@ final class RegistrySession implements StoreListener {
 
 	private final OutageTracker outageTracker;
 
+	private final CommandQueue commands;
+
 	private final ReleaseRetrier releaseRetrier;
 
 	private final ActiveLocks locks;
@@ -61,8 +64,10 @@ final class RegistrySession implements StoreListener {
 		this.timer = timer;
 		this.events = events;
 		this.outageTracker = new OutageTracker(store, settings, timer, events, this::releaseProbe);
-		this.releaseRetrier = new ReleaseRetrier(store, this.outageTracker, timer, settings.ttl());
-		this.locks = new ActiveLocks(store, this.outageTracker, this.releaseRetrier, timer, events, threadLeases);
+		this.commands = new CommandQueue(store, this.outageTracker, timer);
+		this.releaseRetrier = new ReleaseRetrier(this.commands, this.outageTracker, timer, settings.ttl());
+		this.locks = new ActiveLocks(store, this.commands, this.outageTracker, this.releaseRetrier, timer, events,
+				threadLeases);
 		LeaseHandle.startLeakDetection();
 	}
 
@@ -107,8 +112,13 @@ final class RegistrySession implements StoreListener {
 	 * Sends a command and retries it for the duration of the command timeout. Once the
 	 * server has been unavailable for a TTL, the first failure is final.
 	 */
-	@SuppressWarnings("CollectionUndefinedEquality") // Futures are compared by identity.
 	<T> CompletableFuture<T> sendWithRetry(String key, Function<LockStore, CompletionStage<T>> command) {
+		return sendWithRetry(key, CommandQueue.Kind.QUERY, command);
+	}
+
+	@SuppressWarnings("CollectionUndefinedEquality") // Futures are compared by identity.
+	private <T> CompletableFuture<T> sendWithRetry(String key, CommandQueue.Kind kind,
+			Function<LockStore, CompletionStage<T>> command) {
 		CompletableFuture<T> result = new CompletableFuture<>();
 		this.pendingResults.put(result, key);
 		CompletableFuture<?> unused = result.whenComplete((value, failure) -> this.pendingResults.remove(result));
@@ -116,24 +126,25 @@ final class RegistrySession implements StoreListener {
 			result.completeExceptionally(Waiter.closedException(key));
 			return result;
 		}
-		attempt(key, command, this.timer.nanoTime(), result);
+		attempt(key, kind, command, this.timer.nanoTime(), result);
 		return result;
 	}
 
-	private <T> void attempt(String key, Function<LockStore, CompletionStage<T>> command, long startedAt,
-			CompletableFuture<T> result) {
-		this.store.send(command).whenComplete((value, failure) -> {
+	private <T> void attempt(String key, CommandQueue.Kind kind, Function<LockStore, CompletionStage<T>> command,
+			long startedAt, CompletableFuture<T> result) {
+		this.commands.submit(key, kind, (turn) -> turn.send(command, (value, failure) -> {
 			Throwable cause = this.outageTracker.recordFailure(key, failure);
 			if (cause == null) {
 				result.complete(value);
 			}
 			else if (shouldRetry(key, cause, startedAt)) {
-				this.timer.schedule(RegistrySettings.RETRY_DELAY_NANOS, () -> attempt(key, command, startedAt, result));
+				this.timer.schedule(RegistrySettings.RETRY_DELAY_NANOS,
+						() -> attempt(key, kind, command, startedAt, result));
 			}
 			else {
 				result.completeExceptionally(this.outageTracker.createException(key, cause));
 			}
-		});
+		}));
 	}
 
 	private boolean shouldRetry(String key, Throwable cause, long startedAt) {
@@ -142,11 +153,26 @@ final class RegistrySession implements StoreListener {
 				&& !(cause instanceof CorruptLockDataException);
 	}
 
+	/** Lists the locks. A failure starts no outage, because its server is unknown. */
+	CompletableFuture<LockListing> listLocks(int limit) {
+		CompletableFuture<LockListing> result = new CompletableFuture<>();
+		this.commands.submit(this.store.instanceId(), CommandQueue.Kind.LISTING,
+				(turn) -> turn.send((store) -> store.listLocks(limit), (listing, failure) -> {
+					if (failure != null) {
+						result.completeExceptionally(failure);
+					}
+					else {
+						result.complete(listing);
+					}
+				}));
+		return result;
+	}
+
 	/** See {@link InternalRegistry#writeMetadata}. */
 	CompletableFuture<Void> writeMetadata(String key, Metadata metadata) {
 		// Releasing an ID that was never granted writes the metadata and nothing else.
 		ReleaseRequest command = new ReleaseRequest(this.store.nextGrantId(key), Duration.ZERO, metadata);
-		return sendWithRetry(key, (store) -> store.release(command));
+		return sendWithRetry(key, CommandQueue.Kind.URGENT_RELEASE, (store) -> store.release(command));
 	}
 
 	/** See {@link InternalRegistry#writeMetadataEventually}. */
@@ -221,6 +247,7 @@ final class RegistrySession implements StoreListener {
 		this.timer.close();
 		this.store.stop();
 		this.pendingResults.forEach((result, key) -> result.completeExceptionally(Waiter.closedException(key)));
+		this.commands.close();
 	}
 
 }

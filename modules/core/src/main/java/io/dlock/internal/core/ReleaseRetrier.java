@@ -2,7 +2,6 @@ package io.dlock.internal.core;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
@@ -22,7 +21,7 @@ final class ReleaseRetrier {
 	/** The backoff limit, which protects the store from a backlog in a long outage. */
 	private static final long MAX_RETRY_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-	private final StoreClient store;
+	private final CommandQueue commands;
 
 	private final OutageTracker outageTracker;
 
@@ -38,8 +37,8 @@ final class ReleaseRetrier {
 	/** The pending releases that carry metadata, such as the outcome of a job. */
 	private final AtomicInteger pendingOutcomes = new AtomicInteger();
 
-	ReleaseRetrier(StoreClient store, OutageTracker outageTracker, Timer timer, Duration defaultTtl) {
-		this.store = store;
+	ReleaseRetrier(CommandQueue commands, OutageTracker outageTracker, Timer timer, Duration defaultTtl) {
+		this.commands = commands;
 		this.outageTracker = outageTracker;
 		this.timer = timer;
 		this.defaultTtl = defaultTtl;
@@ -71,21 +70,32 @@ final class ReleaseRetrier {
 
 	private void attempt(ReleaseRequest request, long startedAt, Duration ttl, boolean endsLease,
 			CompletableFuture<Void> attempted) {
+		boolean urgent = request.metadata() != null || !request.retention().isZero();
+		CommandQueue.Kind kind = urgent ? CommandQueue.Kind.URGENT_RELEASE : CommandQueue.Kind.RELEASE;
+		boolean sent = this.commands.submit(request.id().key(), kind,
+				(turn) -> send(turn, request, startedAt, ttl, endsLease, attempted));
+		if (!sent && !endsLease) {
+			// A caller that has timed out or was interrupted must not wait for a backlog.
+			attempted.complete(null);
+		}
+	}
+
+	private void send(CommandQueue.Turn turn, ReleaseRequest request, long startedAt, Duration ttl, boolean endsLease,
+			CompletableFuture<Void> attempted) {
 		Duration retention = remaining(request.retention(), this.timer.nanoTime() - startedAt);
 		ReleaseRequest command = new ReleaseRequest(request.id(), retention, request.metadata());
-		CompletionStage<?> unused = this.store.send((store) -> store.release(command))
-			.whenComplete((result, failure) -> {
-				Throwable cause = this.outageTracker.recordFailure(request.id().key(), failure);
-				long elapsedNanos = this.timer.nanoTime() - startedAt;
-				if (cause != null && shouldRetry(request, cause, elapsedNanos, ttl)) {
-					this.timer.schedule(retryDelayNanos(request, elapsedNanos),
-							() -> attempt(request, startedAt, ttl, endsLease, attempted));
-				}
-				else {
-					adjustPending(request, endsLease, -1);
-				}
-				attempted.complete(null);
-			});
+		turn.send((store) -> store.release(command), (result, failure) -> {
+			Throwable cause = this.outageTracker.recordFailure(request.id().key(), failure);
+			long elapsedNanos = this.timer.nanoTime() - startedAt;
+			if (cause != null && shouldRetry(request, cause, elapsedNanos, ttl)) {
+				this.timer.schedule(retryDelayNanos(request, elapsedNanos),
+						() -> attempt(request, startedAt, ttl, endsLease, attempted));
+			}
+			else {
+				adjustPending(request, endsLease, -1);
+			}
+			attempted.complete(null);
+		});
 	}
 
 	private void adjustPending(ReleaseRequest request, boolean endsLease, int delta) {
@@ -121,6 +131,10 @@ final class ReleaseRetrier {
 			return RegistrySettings.RETRY_DELAY_NANOS;
 		}
 		return Math.max(RegistrySettings.RETRY_DELAY_NANOS, Math.min(elapsedNanos / 4, MAX_RETRY_DELAY_NANOS));
+	}
+
+	int pendingCount() {
+		return this.pendingReleases.get();
 	}
 
 	/** Returns whether every release has been confirmed or abandoned. */

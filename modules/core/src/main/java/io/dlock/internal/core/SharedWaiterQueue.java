@@ -118,8 +118,7 @@ final class SharedWaiterQueue implements Waiter.Queue {
 		if (!remove(waiter)) {
 			return false;
 		}
-		boolean storeUnavailable = reason == FailureReason.TIMED_OUT
-				&& (!waiter.hasWaitStarted() || this.failure != null);
+		boolean storeUnavailable = reason == FailureReason.TIMED_OUT && waiter.isTimeoutAnOutage(this.failure != null);
 		waiter.finish(storeUnavailable ? Waiter.Outcome.unavailable(this.failure)
 				: Waiter.Outcome.failed(reason, this.holder));
 		return true;

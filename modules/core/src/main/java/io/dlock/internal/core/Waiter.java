@@ -173,9 +173,16 @@ final class Waiter {
 		return this.result.isDone();
 	}
 
-	/** Returns whether the first stage is over. */
-	boolean hasWaitStarted() {
-		return this.waitStarted.isDone();
+	/**
+	 * Returns whether a timeout is due to the store, rather than to a holder or a burst.
+	 * @param requestFailed whether the last request for the lock has failed
+	 */
+	boolean isTimeoutAnOutage(boolean requestFailed) {
+		return (requestFailed || !this.waitStarted.isDone()) && !canTimeOutInBacklog();
+	}
+
+	private boolean canTimeOutInBacklog() {
+		return canWait() && this.outageTracker.isBusy(this.definition.key());
 	}
 
 	/** Keeps this waiter for one more response although its timeout has elapsed. */
@@ -330,6 +337,9 @@ final class Waiter {
 	 * Ends the first stage once this waiter's timeout has elapsed and the store has been
 	 * silent for the command timeout. An untimed wait ends through {@link #shouldGiveUp}
 	 * instead.
+	 * <p>
+	 * Behind a burst, a timed wait simply times out. A call that does not wait for the
+	 * holder stays until its turn, because its failure would imply that the lock is held.
 	 */
 	private void enforceResponseTimeout() {
 		if (this.waitStarted.isDone() || this.timeoutNanos == NO_TIMEOUT) {
@@ -338,6 +348,12 @@ final class Waiter {
 		long untilOwnTimeout = this.createdAt + this.timeoutNanos - this.timer.nanoTime();
 		long untilCommandTimeout = this.outageTracker.untilCommandTimeoutNanos(this.createdAt + ageAtLastResponse());
 		long remainingNanos = Math.max(untilOwnTimeout, untilCommandTimeout);
+		if (remainingNanos <= 0 && (!canWait() || canTimeOutInBacklog())) {
+			if (canWait()) {
+				onTimeout(); // The waiter stays if its request has just been sent.
+			}
+			remainingNanos = this.outageTracker.untilBacklogTimeoutNanos(this.definition.key());
+		}
 		if (remainingNanos <= 0) {
 			withdraw(FailureReason.TIMED_OUT);
 		}
@@ -422,7 +438,7 @@ final class Waiter {
 		/** Returns the time of the last response that left waiters undecided, if any. */
 		@Nullable Long respondedAt();
 
-		/** Handles the timeout of a waiter whose wait has started. */
+		/** Handles the timeout of a waiter that waits for the holder or for its turn. */
 		void onTimeout(Waiter waiter);
 
 		/** Fails a waiter, unless it already has an outcome. */

@@ -45,6 +45,9 @@
  * through a {@link SharedWaiterQueue} and then has a dedicated state machine and request.
  * {@code docs/internals/design.md} describes these <em>shared grants</em>.
  * <p>
+ * Requests, renewals and releases pass through the {@link CommandQueue}, where a burst
+ * waits for its turn without delaying the renewals.
+ * <p>
  * In a leader election, {@link DefaultLeadership} repeats these steps, and each lease
  * belongs to a {@link Term}, which stops the leader's work before the lock is released.
  * <p>

@@ -284,7 +284,9 @@ class AcquireTests {
 	@Test
 	void errorDuringTransitionDoesNotBlockKey() {
 		this.fixture.time.failAfter(1);
-		assertThatThrownBy(() -> this.fixture.addWaiter("a")).isInstanceOf(StackOverflowError.class);
+		assertThat(this.fixture.acquire("a")).failsWithin(Duration.ZERO)
+			.withThrowableThat()
+			.withRootCauseInstanceOf(StackOverflowError.class);
 		CompletableFuture<Lease> next = this.fixture.acquire("a");
 		this.fixture.nextAcquire().granted(100);
 		assertThat(next.join().isValid()).isTrue();

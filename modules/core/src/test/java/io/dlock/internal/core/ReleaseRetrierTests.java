@@ -28,7 +28,8 @@ class ReleaseRetrierTests {
 			new EventPublisher(new RegistryFixture().registry, List.of(), new SameThreadExecutor(), this.time),
 			(probe) -> this.retrier.prepareRelease(probe).run());
 
-	private final ReleaseRetrier retrier = new ReleaseRetrier(this.client, this.outageTracker, this.time,
+	private final ReleaseRetrier retrier = new ReleaseRetrier(
+			new CommandQueue(this.client, this.outageTracker, this.time), this.outageTracker, this.time,
 			RegistryFixture.SETTINGS.ttl());
 
 	private final CompletableFuture<Void> attempted = new CompletableFuture<>();

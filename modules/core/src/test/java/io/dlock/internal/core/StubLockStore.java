@@ -47,7 +47,8 @@ final class StubLockStore implements LockStore {
 	/** Maps each key to its server. */
 	UnaryOperator<String> servers = (key) -> description();
 
-	private final CompletableFuture<LockStatus> status = CompletableFuture
+	/** The response to each query. */
+	CompletableFuture<LockStatus> status = CompletableFuture
 		.completedFuture(new LockStatus(null, List.of(), Map.of(), Instant.EPOCH));
 
 	private Runnable releaseCheck = () -> {

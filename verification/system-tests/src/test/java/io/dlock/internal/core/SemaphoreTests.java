@@ -99,7 +99,7 @@ class SemaphoreTests extends TwoInstancesTestSupport {
 	void timeoutSaysWhetherThreadAlreadyHoldsPermit() throws InterruptedException {
 		Supplier<Throwable> timeout = () -> catchThrowable(() -> semaphore(1).run(Duration.ZERO, () -> fail("ran")));
 		assertThat(semaphore(1).call(timeout::get)).isInstanceOf(LockTimeoutException.class)
-			.hasMessageContainingAll("Semaphore 'a' had no free permit (limit 1)", "already holds a permit");
+			.hasMessageContainingAll("Semaphore 'a' granted no permit (limit 1)", "already holds a permit");
 		try (Permit permit = semaphore(1).acquire()) {
 			assertThat(timeout.get()).hasMessageContaining("already holds a permit");
 			assertThat(CompletableFuture.supplyAsync(timeout, this.executor).join())
