@@ -1,5 +1,6 @@
 package io.dlock.internal.transaction;
 
+import java.lang.reflect.Method;
 import java.util.Collections;
 import java.util.Map;
 import java.util.Set;
@@ -23,6 +24,12 @@ import org.springframework.util.ClassUtils;
  */
 public final class LoadedEntitiesWarning implements BiConsumer<TransactionalLease, String> {
 
+	/**
+	 * A persistence context with more entities than this is inspected only once, so that
+	 * the cost of a lock does not grow with its transaction.
+	 */
+	private static final int LARGE_CONTEXT_SIZE = 100;
+
 	private static final Logger logger = LoggerFactory.getLogger(LoadedEntitiesWarning.class);
 
 	private final Set<String> reportedTransactions = ConcurrentHashMap.newKeySet();
@@ -33,6 +40,9 @@ public final class LoadedEntitiesWarning implements BiConsumer<TransactionalLeas
 	 */
 	private final Map<TransactionalLease, Set<Object>> inspectedFactories = Collections
 		.synchronizedMap(new WeakHashMap<>());
+
+	private final Set<EntityManagerHolder> inspectedLargeContexts = Collections
+		.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
 
 	@Override
 	public void accept(TransactionalLease lease, String transactionName) {
@@ -60,13 +70,18 @@ public final class LoadedEntitiesWarning implements BiConsumer<TransactionalLeas
 	 * the lock mode {@code WRITE}, and no other transaction can change their rows. The
 	 * methods are called by name to avoid the dependency.
 	 */
-	private static boolean hasLoadedEntities(EntityManagerHolder holder) {
+	private boolean hasLoadedEntities(EntityManagerHolder holder) {
 		try {
 			Object context = call(holder.getEntityManager().getDelegate(), "SharedSessionContractImplementor",
 					"getPersistenceContext");
+			int size = (int) call(context, "PersistenceContext", "getNumberOfManagedEntities");
+			if (size > LARGE_CONTEXT_SIZE && !this.inspectedLargeContexts.add(holder)) {
+				return false;
+			}
+			Method getLockMode = method(context, "EntityEntry", "getLockMode");
 			for (Map.Entry<?, ?> entity : (Map.Entry<?, ?>[]) call(context, "PersistenceContext",
 					"reentrantSafeEntityEntries")) {
-				if (!call(entity.getValue(), "EntityEntry", "getLockMode").toString().equals("WRITE")) {
+				if (!getLockMode.invoke(entity.getValue()).toString().equals("WRITE")) {
 					return true;
 				}
 			}
@@ -79,8 +94,12 @@ public final class LoadedEntitiesWarning implements BiConsumer<TransactionalLeas
 	}
 
 	private static Object call(Object target, String spi, String name) throws ReflectiveOperationException {
+		return method(target, spi, name).invoke(target);
+	}
+
+	private static Method method(Object target, String spi, String name) throws ReflectiveOperationException {
 		Class<?> type = ClassUtils.forName("org.hibernate.engine.spi." + spi, target.getClass().getClassLoader());
-		return type.getMethod(name).invoke(target);
+		return type.getMethod(name);
 	}
 
 }

@@ -675,6 +675,29 @@ class TransactionTests {
 		assertThat(output).contains("'import' ran under lock");
 	}
 
+	@Test
+	void largePersistenceContextIsInspectedOnce(CapturedOutput output) {
+		inTransaction(() -> this.entityManager.persist(new Payment(0)));
+		TransactionTemplate template = new TransactionTemplate(this.transactionManager);
+		template.setName("batch");
+		template.executeWithoutResult((status) -> {
+			for (int id = 1; id <= 200; id++) {
+				this.entityManager.persist(new Payment(id));
+			}
+			this.service.locked();
+			this.entityManager.find(Payment.class, 0);
+			this.locks.obtain("other").call(() -> true);
+		});
+		assertThat(output).doesNotContain("'batch' ran under lock");
+		template.executeWithoutResult((status) -> {
+			for (int id = 1; id <= 200; id++) {
+				this.entityManager.find(Payment.class, id);
+			}
+			this.service.locked();
+		});
+		assertThat(output).contains("'batch' ran under lock");
+	}
+
 	/** The commit may have succeeded, as it does here, so it must not be retried. */
 	@ParameterizedTest
 	@CsvSource({ "true, true", "false, true", "false, false" })
