@@ -1,11 +1,14 @@
 package io.dlock.internal.reactive;
 
 import java.lang.ref.Reference;
+import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.WeakHashMap;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -37,6 +40,18 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 
 	private static final Duration COMMIT_POLL_INTERVAL = Duration.ofMillis(100);
 
+	/**
+	 * The latest search result for each context, because Spring copies and sorts the
+	 * synchronizations for each search. Weak values keep a transaction collectable.
+	 */
+	private static final Map<TransactionContext, Reference<ReactiveTransactionLeases>> lastFound = Collections
+		.synchronizedMap(new WeakHashMap<>());
+
+	/**
+	 * The synchronizations, which Spring replaces when a transaction begins or resumes.
+	 */
+	private volatile @Nullable Object foundAmong;
+
 	/** Modified under this object's monitor, which also guards the remaining fields. */
 	private final Map<String, Lease> leasesByKey = new ConcurrentHashMap<>();
 
@@ -61,18 +76,31 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 			if (!manager.isSynchronizationActive() || !manager.isActualTransactionActive()) {
 				return null;
 			}
-			for (TransactionSynchronization synchronization : manager.getSynchronizations()) {
-				if (synchronization instanceof ReactiveTransactionLeases existing) {
-					return existing;
-				}
+			Object synchronizations = transaction.getSynchronizations();
+			Reference<ReactiveTransactionLeases> cached = lastFound.get(transaction);
+			ReactiveTransactionLeases leases = (cached != null) ? cached.get() : null;
+			if (leases == null || leases.foundAmong != synchronizations) {
+				leases = findOrRegister(manager, transaction);
+				leases.foundAmong = synchronizations;
+				lastFound.put(transaction, new WeakReference<>(leases));
 			}
-			ReactiveTransactionLeases created = new ReactiveTransactionLeases();
-			manager.registerSynchronization(created);
-			manager.registerSynchronization(new Release(created, transaction));
-			Collection<Lease> leases = created.leasesByKey.values();
-			PinnedLeases.whenUnreachable(created, () -> release(leases));
-			return created;
+			return leases;
 		}
+	}
+
+	private static ReactiveTransactionLeases findOrRegister(TransactionSynchronizationManager manager,
+			TransactionContext transaction) {
+		for (TransactionSynchronization synchronization : manager.getSynchronizations()) {
+			if (synchronization instanceof ReactiveTransactionLeases existing) {
+				return existing;
+			}
+		}
+		ReactiveTransactionLeases created = new ReactiveTransactionLeases();
+		manager.registerSynchronization(created);
+		manager.registerSynchronization(new Release(created, transaction));
+		Collection<Lease> leases = created.leasesByKey.values();
+		PinnedLeases.whenUnreachable(created, () -> release(leases));
+		return created;
 	}
 
 	/** Spring ends the synchronization before it invokes the completion callbacks. */

@@ -1,9 +1,12 @@
 package io.dlock.internal.reactive;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 
 import io.dlock.StaleLockException;
 import io.dlock.annotation.WithLock;
@@ -19,6 +22,7 @@ import reactor.core.scheduler.Schedulers;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.core.Ordered;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
@@ -153,6 +157,45 @@ class ReactiveTransactionCallbackTests {
 		assertThat(output).doesNotContain("already completed");
 		this.seats.inNewTransaction(callback.register(this.booking)).repeat(1).blockLast();
 		assertThat(output).containsOnlyOnce("Seats.book' joined a transaction that had already completed");
+	}
+
+	@Test
+	void lockedCallsDoNotSortSynchronizations() {
+		assertThat(countComparisons(20)).isEqualTo(countComparisons(2));
+	}
+
+	private int countComparisons(int calls) {
+		AtomicInteger comparisons = new AtomicInteger();
+		class Counting implements TransactionSynchronization, Ordered {
+
+			@Override
+			public int getOrder() {
+				comparisons.incrementAndGet();
+				return 0;
+			}
+
+		}
+		Mono<Void> bookings = this.booking.repeat(calls - 1).then();
+		this.seats
+			.inNewTransaction(TransactionSynchronizationManager.forCurrentTransaction()
+				.doOnNext((manager) -> manager.registerSynchronization(new Counting()))
+				.then(bookings)
+				.then(this.seats.inNewTransaction(Mono.empty()))
+				.then(bookings))
+			.block();
+		return comparisons.get();
+	}
+
+	@Test
+	void innerTransactionsDoNotShareLeasesWithSuspendedOne() {
+		List<ReactiveTransactionLeases> found = new ArrayList<>();
+		Mono<Void> lookup = Mono.deferContextual(
+				(subscriber) -> Mono.fromRunnable(() -> found.add(ReactiveTransactionLeases.of(subscriber))));
+		this.seats.inNewTransaction(
+				lookup.then(this.seats.inNewTransaction(lookup)).then(this.seats.inNewTransaction(lookup)).then(lookup))
+			.block();
+		assertThat(found.subList(0, 3)).doesNotHaveDuplicates();
+		assertThat(found.get(3)).isSameAs(found.get(0));
 	}
 
 	enum Callback {
