@@ -67,14 +67,12 @@ public final class CurrentLock {
 	 * lock
 	 */
 	public static Lease lease(String key) {
-		List<Lease> leases = context().allLeases();
-		for (Lease lease : leases) {
-			if (lease.key().equals(key)) {
-				return lease;
-			}
+		Lease lease = context().findLease(key);
+		if (lease != null) {
+			return lease;
 		}
 		throw new IllegalStateException("No annotated method or callback on this thread holds lock '%s'. Use one of %s"
-			.formatted(key, keys(leases)));
+			.formatted(key, keys(context().allLeases())));
 	}
 
 	/**

@@ -2,8 +2,10 @@ package io.dlock.internal.core;
 
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 import io.dlock.Lease;
@@ -27,6 +29,9 @@ public final class CallContext {
 	private final @Nullable DefaultPermit permit;
 
 	private final @Nullable JobAttempt job;
+
+	/** Created on first use. Concurrent threads would create equal maps. */
+	private volatile @Nullable Map<String, Lease> leasesByKey;
 
 	/** See {@link Admission#createContext}. */
 	CallContext(@Nullable CallContext outer, LeaseGroup leases, @Nullable DefaultPermit permit,
@@ -98,6 +103,18 @@ public final class CallContext {
 	/** Returns the locks of this call and of all enclosing calls, innermost first. */
 	public List<Lease> allLeases() {
 		return chain().flatMap((context) -> context.leases.leases().stream()).toList();
+	}
+
+	/** Returns the lease of the innermost call that has the given lock, if any. */
+	public @Nullable Lease findLease(String key) {
+		Map<String, Lease> byKey = this.leasesByKey;
+		if (byKey == null) {
+			byKey = this.leases.leases()
+				.stream()
+				.collect(Collectors.toMap(Lease::key, (lease) -> lease, (first, duplicate) -> first));
+			this.leasesByKey = byKey;
+		}
+		return (byKey.containsKey(key) || this.outer == null) ? byKey.get(key) : this.outer.findLease(key);
 	}
 
 	/** Returns the leases of the permits of this call and of all enclosing calls. */

@@ -1,5 +1,7 @@
 package io.dlock.internal.core;
 
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -57,13 +59,36 @@ public record DefaultLeaseGroup(List<Lease> leases) implements LeaseGroup, Admis
 	@Override
 	public <T, E extends Throwable> T enter(LockedCallable<T, E> work) throws E {
 		assertHeld();
-		LockedCallable<T, E> nested = work;
-		for (Lease lease : this.leases) {
-			LockedCallable<T, E> inner = nested;
-			Lease target = (lease instanceof LeaseHandle handle) ? handle.lease() : lease;
-			nested = () -> target.call(inner);
+		Deque<ThreadLeases.Scope> entered = new ArrayDeque<>(this.leases.size());
+		try (ThreadLeases.Scope scope = () -> exit(entered)) {
+			for (int i = this.leases.size() - 1; i >= 0; i--) {
+				HeldLease lease = ((LeaseHandle) this.leases.get(i)).lease();
+				entered.push(lease.threadLeases().enter(lease));
+			}
+			return work.call();
 		}
-		return nested.call();
+	}
+
+	/** Closes all scopes as nested try-with-resources statements would, but in a loop. */
+	private static void exit(Deque<ThreadLeases.Scope> entered) {
+		try {
+			while (!entered.isEmpty()) {
+				entered.pop().close();
+			}
+		}
+		catch (RuntimeException | Error first) {
+			for (ThreadLeases.Scope scope : entered) {
+				try {
+					scope.close();
+				}
+				catch (RuntimeException | Error ex) {
+					if (ex != first) {
+						first.addSuppressed(ex);
+					}
+				}
+			}
+			throw first;
+		}
 	}
 
 	@Override

@@ -6,6 +6,7 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
+import io.dlock.LeaseGroup;
 import io.dlock.LockedCallable;
 import io.dlock.internal.store.StoreTimer;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,12 @@ public final class InterruptibleCall {
 
 	/** How long stopped work can clean up before it is interrupted again. */
 	private static final Duration INTERRUPT_INTERVAL = Duration.ofSeconds(10);
+
+	/**
+	 * The size of the largest group that each nested call checks for a loss. A larger
+	 * group relies on its loss listener, which stops the call a moment later.
+	 */
+	private static final int MAX_CHECKED_LEASES = 32;
 
 	private static final Logger logger = LoggerFactory.getLogger(InterruptibleCall.class);
 
@@ -106,7 +113,8 @@ public final class InterruptibleCall {
 	/** Whether this call or an enclosing one was stopped or has lost a lock. */
 	public boolean isStopping() {
 		for (InterruptibleCall call = this; call != null; call = call.enclosing) {
-			if (call.isStopped() || !call.context.leases().isValid()) {
+			LeaseGroup group = call.context.leases();
+			if (call.isStopped() || (group.leases().size() <= MAX_CHECKED_LEASES && !group.isValid())) {
 				return true;
 			}
 		}

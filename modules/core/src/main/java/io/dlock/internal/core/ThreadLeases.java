@@ -1,9 +1,12 @@
 package io.dlock.internal.core;
 
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -77,12 +80,13 @@ final class ThreadLeases {
 	 * deadlock. Jobs and leaderships are excluded, because their waiters hold nothing.
 	 */
 	List<String> deadlockCandidates() {
-		List<HeldLease> bound = transactionLeases();
+		List<HeldLease> bound = transactionLeases((binding) -> binding.someBoundLeases(MAX_DEADLOCK_CANDIDATES));
 		List<Lease> permits = CallContext.currentPermits();
 		if (bound.isEmpty() && permits.isEmpty() && this.holds.get().byKey.isEmpty()) {
 			return List.of();
 		}
-		Stream<HeldLease> locks = Stream.concat(leases(), bound.stream())
+		Stream<HeldLease> entered = this.holds.get().byKey.values().stream().map((holds) -> holds.get(0).lease());
+		Stream<HeldLease> locks = Stream.concat(entered, bound.stream())
 			.filter((lease) -> lease.definition().kind() == LockKind.LOCK || lease.definition().isShared());
 		return Stream.concat(locks, permits.stream())
 			.map(Lease::key)
@@ -119,8 +123,8 @@ final class ThreadLeases {
 			entered.throwIfLost();
 			return entered;
 		}
-		for (HeldLease lease : transactionLeases()) {
-			if (lease.key().equals(key) && !lease.isReleased()) {
+		for (HeldLease lease : transactionLeases((binding) -> binding.boundLeases(key))) {
+			if (!lease.isReleased()) {
 				// The commit is certain to fail, so a new lease would only waste the
 				// work.
 				lease.throwIfLost();
@@ -178,10 +182,10 @@ final class ThreadLeases {
 	}
 
 	/**
-	 * Runs a callback with a hold on a lease, which any thread may have acquired. An
-	 * exception from the callback takes precedence over a loss.
+	 * Adds the hold of a callback on a lease, which any thread may have acquired.
+	 * @return the scope that ends the hold, and throws an exception if the lease was lost
 	 */
-	<T, E extends Throwable> T enter(HeldLease lease, LockedCallable<T, E> work) throws E {
+	Scope enter(HeldLease lease) {
 		requireStackFrames(REQUIRED_STACK_FRAMES);
 		lease.assertHeld();
 		// Rejects a loss or another mode.
@@ -191,16 +195,19 @@ final class ThreadLeases {
 		if (handle == null) {
 			throw lease.notHeldException();
 		}
-		Hold hold = this.holds.get().add(handle.ownedByCurrentThread(), null, null);
-		try (Scope scope = () -> exit(hold)) {
-			return runCallback(work);
-		}
+		Holds holds = this.holds.get();
+		Hold hold = holds.add(handle.ownedByCurrentThread(), null, null);
+		return () -> {
+			try {
+				holds.discardLostSince(hold.lockNumber());
+			}
+			finally {
+				exit(hold);
+			}
+		};
 	}
 
-	/**
-	 * Runs a callback, and then discards the holds on lost leases that it has left
-	 * behind. They would fail every later acquisition and commit of a pooled thread.
-	 */
+	/** Runs a callback that enters no lock. See {@link Holds#discardLostSince}. */
 	<T, E extends Throwable> T runCallback(LockedCallable<T, E> work) throws E {
 		Holds holds = this.holds.get();
 		long locksBefore = holds.lockCount;
@@ -208,10 +215,7 @@ final class ThreadLeases {
 			return work.call();
 		}
 		finally {
-			if (holds.lockCount > locksBefore) {
-				holds.removeAll((hold) -> hold.lockNumber() > locksBefore && hold.lease().lossException() != null)
-					.forEach(LeaseHandle::discard);
-			}
+			holds.discardLostSince(locksBefore);
 		}
 	}
 
@@ -253,7 +257,9 @@ final class ThreadLeases {
 
 	/** Keeps the next unit of work on this thread from inheriting leaked locks. */
 	private void onUnitOfWorkEnded(Object unitOfWork) {
-		this.holds.get().removeAll((hold) -> hold.unitOfWork() == unitOfWork).forEach(LeaseHandle::markLeaked);
+		Holds holds = this.holds.get();
+		holds.removeAll(holds.locked.values(), (hold) -> hold.unitOfWork() == unitOfWork)
+			.forEach(LeaseHandle::markLeaked);
 	}
 
 	// Transactions
@@ -269,9 +275,9 @@ final class ThreadLeases {
 	}
 
 	@SuppressWarnings("unchecked") // Only bindToTransaction() binds leases.
-	private List<HeldLease> transactionLeases() {
+	private List<HeldLease> transactionLeases(Function<TransactionBinding, List<TransactionalLease>> query) {
 		TransactionBinding binding = this.transactionBinding;
-		return (binding != null) ? (List<HeldLease>) (List<?>) binding.boundLeases() : List.of();
+		return (binding != null) ? (List<HeldLease>) (List<?>) query.apply(binding) : List.of();
 	}
 
 	/**
@@ -320,9 +326,14 @@ final class ThreadLeases {
 	private static final class Holds {
 
 		/** The holds of each key, oldest first. No list is empty. */
-		private final Map<String, List<Hold>> byKey = new HashMap<>();
+		private final Map<String, List<Hold>> byKey = new LinkedHashMap<>();
+
+		/** The holds of {@code lock()} calls, by their lock number. */
+		private final NavigableMap<Long, Hold> locked = new TreeMap<>();
 
 		private long lockCount;
+
+		private int keysUntilPurge;
 
 		Stream<Hold> all() {
 			return this.byKey.values().stream().flatMap(List::stream);
@@ -350,22 +361,50 @@ final class ThreadLeases {
 		}
 
 		Hold add(LeaseHandle handle, @Nullable LockKind lockedAs, @Nullable Object unitOfWork) {
-			// A shutdown, or closing currentLease(), releases a lease without ending its
-			// holds. Purging only at powers of two keeps this cheap with thousands of
-			// locks.
-			if (findLease(handle.key()) == null
-					&& (this.byKey.containsKey(handle.key()) || Integer.bitCount(this.byKey.size()) == 1)) {
-				removeAll((hold) -> hold.lease().isReleased());
+			if (!this.byKey.isEmpty() && findLease(handle.key()) == null) {
+				purgeReleased(handle.key());
 			}
 			if (lockedAs != null) {
 				this.lockCount++;
 			}
 			Hold hold = new Hold(handle, lockedAs, this.lockCount, unitOfWork);
 			this.byKey.computeIfAbsent(handle.key(), (key) -> new ArrayList<>(2)).add(hold);
+			if (lockedAs != null) {
+				this.locked.put(hold.lockNumber(), hold);
+			}
 			return hold;
 		}
 
+		/**
+		 * A shutdown, or closing {@code currentLease()}, releases a lease without ending
+		 * its holds. Those of other keys are purged only occasionally: after inspecting
+		 * 1,000 holds, for example, not again for 1,000 new keys.
+		 */
+		private void purgeReleased(String key) {
+			List<Hold> candidates = of(key);
+			if (--this.keysUntilPurge <= 0) {
+				candidates = all().toList();
+			}
+			int kept = candidates.size() - removeAll(candidates, (hold) -> hold.lease().isReleased()).size();
+			this.keysUntilPurge = Math.max(this.keysUntilPurge, kept);
+		}
+
+		/**
+		 * Discards the holds on lost leases that a callback has left behind. They would
+		 * fail every later acquisition and commit of a pooled thread.
+		 */
+		void discardLostSince(long lockNumber) {
+			if (this.lockCount > lockNumber) {
+				removeAll(this.locked.tailMap(lockNumber, false).values(),
+						(hold) -> hold.lease().lossException() != null)
+					.forEach(LeaseHandle::discard);
+			}
+		}
+
 		void remove(Hold hold) {
+			if (hold.lockedAs() != null) {
+				this.locked.remove(hold.lockNumber());
+			}
 			List<Hold> holds = of(hold.handle().key());
 			int index = holds.lastIndexOf(hold);
 			if (index >= 0) {
@@ -377,8 +416,8 @@ final class ThreadLeases {
 		}
 
 		/** Removes the matching holds and returns their handles. */
-		List<LeaseHandle> removeAll(Predicate<Hold> filter) {
-			List<Hold> matching = all().filter(filter).toList();
+		List<LeaseHandle> removeAll(Collection<Hold> candidates, Predicate<Hold> filter) {
+			List<Hold> matching = candidates.stream().filter(filter).toList();
 			matching.forEach(this::remove);
 			return matching.stream().map(Hold::handle).toList();
 		}

@@ -32,8 +32,11 @@ public interface TransactionBinding {
 	 */
 	boolean isInCompletedTransaction();
 
-	/** Returns the leases that are bound to the thread's transactions. */
-	List<TransactionalLease> boundLeases();
+	/** Returns the latest lease that each of the thread's transactions has for a key. */
+	List<TransactionalLease> boundLeases(String key);
+
+	/** Returns up to the given number of leases of each of the thread's transactions. */
+	List<TransactionalLease> someBoundLeases(int limit);
 
 	/** Returns whether there is a transaction to which the lease is not yet bound. */
 	boolean canBind(TransactionalLease lease);
