@@ -125,6 +125,11 @@ final class H2Dialect implements StoreDialect {
 	}
 
 	@Override
+	public String deleteFrom(String table) {
+		return "DELETE FROM " + table;
+	}
+
+	@Override
 	public String serverIdentity() {
 		return "DATABASE_PATH()";
 	}

@@ -152,6 +152,12 @@ final class MySqlDialect implements StoreDialect {
 	}
 
 	@Override
+	public String deleteFrom(String table) {
+		// Without the hint, MySQL scans a small table and blocks on each locked row.
+		return "DELETE %1$s FROM %1$s FORCE INDEX (PRIMARY)".formatted(table);
+	}
+
+	@Override
 	public String serverIdentity() {
 		// The upper bits of UUID_SHORT() are the start time of the server.
 		return "CONCAT_WS(':', @@hostname, @@port, @@server_id, UUID_SHORT() >> 24)";

@@ -169,6 +169,11 @@ final class PostgresDialect implements StoreDialect {
 	}
 
 	@Override
+	public String deleteFrom(String table) {
+		return "DELETE FROM " + table;
+	}
+
+	@Override
 	public String serverIdentity() {
 		return "EXTRACT(EPOCH FROM pg_postmaster_start_time())";
 	}

@@ -45,8 +45,6 @@ final class JdbcSession implements JdbcFence.Store {
 	 */
 	private static final long RENEWAL_HEAD_START_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
-	private static final long CLEANUP_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(10);
-
 	/** A connection that was idle for this long is validated before the next command. */
 	private static final long VALIDATE_AFTER_IDLE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
@@ -82,10 +80,12 @@ final class JdbcSession implements JdbcFence.Store {
 
 	private final FenceReadQueue fenceReads;
 
+	private final TableCleaner cleaner;
+
 	/** The connection that was activated last, which may have been closed since. */
 	private @Nullable VerifiedConnection activated;
 
-	private long nextCleanupNanos = System.nanoTime() + CLEANUP_INTERVAL_NANOS;
+	private long nextCleanupNanos = System.nanoTime() + TableCleaner.initialDelayNanos();
 
 	JdbcSession(JdbcStoreSettings settings, String instanceId, StoreListener listener) {
 		this.settings = settings;
@@ -97,6 +97,7 @@ final class JdbcSession implements JdbcFence.Store {
 		});
 		this.connector = new JdbcConnector(settings, instanceId, () -> this.closed);
 		this.fenceReads = new FenceReadQueue(settings.fenceTable());
+		this.cleaner = new TableCleaner(settings);
 	}
 
 	void open() {
@@ -277,7 +278,8 @@ final class JdbcSession implements JdbcFence.Store {
 		this.fenceReads.run((sql, ids) -> table.execute(StatementOption.MAY_BLOCK, sql, ids));
 		long nanosUntilNextBatch = this.batcher.run(table);
 		if (this.nextCleanupNanos - System.nanoTime() <= 0) {
-			deleteExpiredRows(table);
+			long delayNanos = this.cleaner.run(table);
+			this.nextCleanupNanos = System.nanoTime() + delayNanos;
 		}
 		if (table.pollDenied()) {
 			refresher.request();
@@ -285,21 +287,6 @@ final class JdbcSession implements JdbcFence.Store {
 		if (this.tasks.isEmpty() && !refresher.isReady()) {
 			long nanosUntilCleanup = this.nextCleanupNanos - System.nanoTime();
 			JdbcConnector.park(Math.min(KEEP_ALIVE_NANOS, Math.min(nanosUntilNextBatch, nanosUntilCleanup)));
-		}
-	}
-
-	/** Deletes one batch of rows. The next batch follows after the pending commands. */
-	private void deleteExpiredRows(LockTable table) {
-		this.nextCleanupNanos = System.nanoTime() + CLEANUP_INTERVAL_NANOS;
-		try {
-			boolean complete = table.deleteExpired(this.settings.fenceTable());
-			if (!complete) {
-				this.nextCleanupNanos = System.nanoTime();
-			}
-		}
-		catch (SQLException ex) {
-			logger.warn("Failed to delete expired rows from tables '{}' and '{}': {}", this.settings.table(),
-					this.settings.fenceTable(), ex.getMessage());
 		}
 	}
 

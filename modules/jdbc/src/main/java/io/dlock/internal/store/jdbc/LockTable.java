@@ -40,8 +40,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class LockTable implements AutoCloseable {
 
-	private static final int DELETE_BATCH_SIZE = 1000;
-
 	private static final int VALIDATION_TIMEOUT_SECONDS = 2;
 
 	private final Connection connection;
@@ -306,29 +304,62 @@ final class LockTable implements AutoCloseable {
 	}
 
 	/**
-	 * Deletes one batch of rows that are no longer needed, and their rows in the fence
-	 * table.
-	 * @return whether no such rows remain
+	 * Returns the next range of a scan. Only the primary key can limit the rows that a
+	 * statement examines, because the timestamps have no index.
+	 * @param after the end of the previous range, or an empty string for the first
 	 */
-	boolean deleteExpired(String fence) throws SQLException {
-		readClock();
-		Instant cutoff = this.now;
-		List<String> found = List
-			.copyOf(find(this.dialect.limit("delete_after < ?", DELETE_BATCH_SIZE), List.of(cutoff)).keySet());
-		if (!found.isEmpty()) {
-			delete(this.name, "delete_after < ?", cutoff, found);
-			// A lock that was acquired again in the meantime keeps its fence row.
-			String lockDeleted = "NOT EXISTS (SELECT 1 FROM %s used WHERE used.id = %s.id)".formatted(this.name, fence);
-			delete(fence, "token < ? AND " + lockDeleted, lastReadMicros(), found);
+	Range nextRange(String after, int rows) throws SQLException {
+		String sql = "SELECT MAX(id), COUNT(*) FROM (SELECT id FROM %s WHERE %s) ids".formatted(this.name,
+				this.dialect.limit("id > ? ORDER BY id", rows));
+		try (Statement statement = execute(StatementOption.MAY_BLOCK, sql, List.of(after));
+				ResultSet row = statement.getResultSet()) {
+			row.next();
+			return new Range(after, Objects.requireNonNullElse(row.getString(1), after), row.getInt(2) < rows);
 		}
-		return found.size() < DELETE_BATCH_SIZE;
+	}
+
+	/** Returns the IDs of expired rows, except those that another session has locked. */
+	List<String> findExpired(Range range) throws SQLException {
+		readClock();
+		String query = "SELECT id FROM " + this.name + " WHERE ";
+		List<String> ids = queryIds(query + "id > ? AND id <= ? AND delete_after < ?",
+				List.of(range.after(), range.end(), this.now));
+		if (ids.isEmpty()) {
+			return ids;
+		}
+		// In MySQL, a locking query for the range would also lock the rows of held locks.
+		return queryIds(this.dialect.skipLocked(query + "id IN " + placeholders(ids.size())), ids);
+	}
+
+	private List<String> queryIds(String sql, List<?> values) throws SQLException {
+		try (Statement statement = execute(StatementOption.MAY_BLOCK, sql, values);
+				ResultSet rows = statement.getResultSet()) {
+			List<String> ids = new ArrayList<>();
+			while (rows.next()) {
+				ids.add(rows.getString(1));
+			}
+			return ids;
+		}
+	}
+
+	/** Deletes the rows that are still expired, and their rows in the fence table. */
+	void deleteExpired(List<String> ids, String fence) throws SQLException {
+		if (ids.isEmpty()) {
+			return;
+		}
+		readClock();
+		delete(this.name, "delete_after < ?", this.now, ids);
+		// A lock that was acquired again in the meantime keeps its fence row.
+		String lockDeleted = "NOT EXISTS (SELECT 1 FROM %s used WHERE used.id = %s.id)".formatted(this.name, fence);
+		delete(fence, "token < ? AND " + lockDeleted, lastReadMicros(), ids);
 	}
 
 	private void delete(String table, String condition, Object cutoff, List<String> ids) throws SQLException {
 		List<Object> values = new ArrayList<>(ids);
 		values.add(0, cutoff);
 		update(StatementOption.MAY_BLOCK,
-				"DELETE FROM " + table + " WHERE " + condition + " AND id IN " + placeholders(ids.size()), values);
+				this.dialect.deleteFrom(table) + " WHERE " + condition + " AND id IN " + placeholders(ids.size()),
+				values);
 	}
 
 	/**
@@ -403,6 +434,16 @@ final class LockTable implements AutoCloseable {
 		return new CorruptLockDataException(
 				"The lock's row is corrupt (%s). To remove it, run: DELETE FROM %s WHERE id = '%s'"
 					.formatted(cause.getMessage(), this.name, row.id()));
+	}
+
+	/**
+	 * A range of row IDs.
+	 *
+	 * @param after the lower bound, exclusive
+	 * @param end the upper bound, inclusive
+	 * @param last whether the range reaches the end of the table
+	 */
+	record Range(String after, String end, boolean last) {
 	}
 
 }

@@ -228,20 +228,44 @@ class JdbcLockStoreTests {
 		@Test
 		void expiredRowsAreDeletedInBatches() throws SQLException {
 			this.one.acquire(KEY, 1, LONG_TTL);
-			this.store.database.batchUpdate(
-					"INSERT INTO dlock_locks (id, name, version, delete_after) VALUES (?, 'old', 1, '2000-01-01 00:00:00')",
-					IntStream.range(0, 1100).mapToObj((i) -> new Object[] { i }).toList());
+			insertExpiredRows(1100);
 			this.store.database.update("INSERT INTO dlock_fence SELECT id, version, version FROM dlock_locks");
-			try (LockTable table = new LockTable(this.store.database.getDataSource().getConnection(), "dlock_locks",
-					"app:four")) {
+			try (LockTable table = openTable()) {
 				// As on an idle instance, the connection has not read anything yet.
-				assertThat(table.deleteExpired("dlock_fence")).isFalse();
-				assertThat(table.deleteExpired("dlock_fence")).isTrue();
+				assertThat(cleanUp(table)).isEqualTo(3);
 			}
 			assertThat(this.store.database.queryForList("SELECT id FROM dlock_locks", String.class))
 				.isEqualTo(this.store.database.queryForList("SELECT id FROM dlock_fence", String.class))
 				.hasSize(1);
 			this.store.database.update("DELETE FROM dlock_fence");
+		}
+
+		@Test
+		void cleanupSkipsALockedRow() throws SQLException {
+			insertExpiredRows(600);
+			try (LockTable table = openTable(); Connection other = this.store.pool.getConnection()) {
+				other.setAutoCommit(false);
+				other.createStatement().execute("UPDATE dlock_locks SET job_state = '' WHERE id = '1'");
+				cleanUp(table);
+				other.rollback();
+			}
+			assertThat(this.store.database.queryForList("SELECT id FROM dlock_locks", String.class))
+				.containsExactly("1");
+		}
+
+		private void insertExpiredRows(int count) {
+			this.store.database.batchUpdate(
+					"INSERT INTO dlock_locks (id, name, version, delete_after) VALUES (?, 'old', 1, '2000-01-01 00:00:00')",
+					IntStream.range(0, count).mapToObj((i) -> new Object[] { i }).toList());
+		}
+
+		private LockTable openTable() throws SQLException {
+			return new LockTable(this.store.pool.getConnection(), "dlock_locks", "app:four");
+		}
+
+		private int cleanUp(LockTable table) {
+			return TableScanTests.cleanUp(new TableCleaner(JdbcStoreFixture.settings(this.store.pool, LONG_TTL)),
+					table);
 		}
 
 		/** An open connection would prevent a CRaC checkpoint. */
