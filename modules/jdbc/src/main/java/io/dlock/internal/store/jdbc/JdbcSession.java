@@ -3,6 +3,7 @@ package io.dlock.internal.store.jdbc;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
@@ -10,7 +11,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 
@@ -82,6 +82,10 @@ final class JdbcSession implements JdbcFence.Store {
 
 	private final TableCleaner cleaner;
 
+	private final List<Listing> listings = new ArrayList<>();
+
+	private long nextListingNanos = System.nanoTime();
+
 	/** The connection that was activated last, which may have been closed since. */
 	private @Nullable VerifiedConnection activated;
 
@@ -134,33 +138,26 @@ final class JdbcSession implements JdbcFence.Store {
 	 */
 	<T> CompletableFuture<T> execute(RowOperation.Kind kind, GrantId id,
 			BiFunction<StoredLock, Instant, T> transition) {
-		return submit((table, result) -> this.batcher.add(new RowOperation.Command<>(kind, id, transition, result)));
+		return submit((result) -> this.batcher.add(new RowOperation.Command<>(kind, id, transition, result)));
 	}
 
 	@Override
 	public CompletableFuture<FenceRow> readFenceRow(String id) {
-		return submit((table, result) -> this.fenceReads.add(id, result));
+		return submit((result) -> this.fenceReads.add(id, result));
 	}
 
 	CompletableFuture<List<LockStatus>> findHeld(int limit) {
-		return submit((table, result) -> {
-			try {
-				result.complete(table.readHeld(limit));
-			}
-			catch (SQLException ex) {
-				result.completeExceptionally(ex);
-			}
-		});
+		return submit((result) -> this.listings.add(new Listing(limit, result)));
 	}
 
 	/** Passes an action to the session thread, and returns a result that can time out. */
-	private <T> CompletableFuture<T> submit(BiConsumer<LockTable, CompletableFuture<T>> action) {
+	private <T> CompletableFuture<T> submit(Consumer<CompletableFuture<T>> action) {
 		if (!this.connected || this.closed) {
 			return CompletableFuture.failedFuture(notSent());
 		}
 		CompletableFuture<T> result = this.timer.withTimeout(new CompletableFuture<>(),
 				this.settings.timeout().multipliedBy(2));
-		this.tasks.add(new Task((table) -> action.accept(table, result), result));
+		this.tasks.add(new Task(() -> action.accept(result), result));
 		if (!this.connected || this.closed) {
 			// The session thread may have drained the queue, or ended, in the meantime.
 			rejectTasks();
@@ -202,6 +199,7 @@ final class JdbcSession implements JdbcFence.Store {
 
 	private void handleDisconnect(Throwable cause) {
 		this.batcher.failAll(cause);
+		failListings(cause);
 		rejectTasks();
 		this.listener.disconnected(cause);
 		this.connector.backOff(cause);
@@ -273,10 +271,10 @@ final class JdbcSession implements JdbcFence.Store {
 	/** Runs one round of work, and then parks until more is due. */
 	private void runPendingWork(LockTable table, ConnectionRefresher refresher) throws SQLException {
 		for (Task task = this.tasks.poll(); task != null; task = this.tasks.poll()) {
-			task.action().accept(table);
+			task.action().run();
 		}
 		this.fenceReads.run((sql, ids) -> table.execute(StatementOption.MAY_BLOCK, sql, ids));
-		long nanosUntilNextBatch = this.batcher.run(table);
+		long nanosUntilNextBatch = Math.min(this.batcher.run(table), runListings(table));
 		if (this.nextCleanupNanos - System.nanoTime() <= 0) {
 			long delayNanos = this.cleaner.run(table);
 			this.nextCleanupNanos = System.nanoTime() + delayNanos;
@@ -290,7 +288,42 @@ final class JdbcSession implements JdbcFence.Store {
 		}
 	}
 
-	private record Task(Consumer<LockTable> action, CompletableFuture<?> result) {
+	/**
+	 * Completes all pending listings with one query. That query scans the table, so if it
+	 * takes 300 ms, the next 300 ms are left to renewals and other commands.
+	 * @return the nanoseconds until this method should be called again
+	 */
+	private long runListings(LockTable table) {
+		if (this.listings.isEmpty()) {
+			return Long.MAX_VALUE;
+		}
+		long start = System.nanoTime();
+		if (this.nextListingNanos - start > 0) {
+			return this.nextListingNanos - start;
+		}
+		try {
+			List<LockStatus> held = table.readHeld(this.listings.stream().mapToInt(Listing::limit).max().orElseThrow());
+			this.listings
+				.forEach((listing) -> listing.result().complete(held.stream().limit(listing.limit()).toList()));
+			this.listings.clear();
+		}
+		catch (SQLException ex) {
+			failListings(ex);
+		}
+		long end = System.nanoTime();
+		this.nextListingNanos = end + (end - start);
+		return 0;
+	}
+
+	private void failListings(Throwable cause) {
+		this.listings.forEach((listing) -> listing.result().completeExceptionally(cause));
+		this.listings.clear();
+	}
+
+	private record Listing(int limit, CompletableFuture<List<LockStatus>> result) {
+	}
+
+	private record Task(Runnable action, CompletableFuture<?> result) {
 	}
 
 }

@@ -317,6 +317,19 @@ class JdbcLockStoreTests {
 			assertThat(this.store.statements.get() - before).isLessThan(30);
 		}
 
+		@Test
+		void concurrentListingsShareAScan() {
+			IntStream.range(0, 3).forEach((i) -> this.one.acquire("row" + i, i, LONG_TTL));
+			int before = this.store.statements.get();
+			var results = IntStream.range(0, 300).mapToObj((i) -> this.one.store().listLocks(1 + i % 3)).toList();
+			for (int i = 0; i < results.size(); i++) {
+				var listing = results.get(i).toCompletableFuture().join();
+				assertThat(listing.locks()).hasSize(1 + i % 3);
+				assertThat(listing.complete()).isEqualTo(i % 3 == 2);
+			}
+			assertThat(this.store.statements.get() - before).isLessThan(results.size());
+		}
+
 		/** Two instances insert the same rows in opposite orders. */
 		@Test
 		void concurrentInsertsGrantEachLockOnce() {
