@@ -30,8 +30,6 @@ import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.TearDown;
 import org.openjdk.jmh.annotations.Warmup;
 
-import org.springframework.boot.WebApplicationType;
-import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.integration.jdbc.lock.DefaultLockRepository;
 import org.springframework.integration.jdbc.lock.JdbcLockRegistry;
@@ -116,10 +114,8 @@ public class DatabaseLockBenchmark {
 	}
 
 	private LockClient dlock() {
-		ConfigurableApplicationContext context = new SpringApplicationBuilder(Library.Application.class)
-			.web(WebApplicationType.NONE)
-			.run("--spring.main.banner-mode=off", "--dlock.store=jdbc", "--spring.datasource.url=" + this.url,
-					"--spring.datasource.username=" + this.user);
+		ConfigurableApplicationContext context = Library
+			.startDlockOnDatabase(Map.of("spring.datasource.url", this.url, "spring.datasource.username", this.user));
 		return new LockClient(context.getBean(LockRegistry.class)::obtain, context::close);
 	}
 

@@ -92,6 +92,12 @@ public enum Library {
 					"--dlock.ttl=" + TTL.toMillis() + "ms");
 	}
 
+	static ConfigurableApplicationContext startDlockOnDatabase(Map<String, Object> properties) {
+		return new SpringApplicationBuilder(Application.class).web(WebApplicationType.NONE)
+			.properties(properties)
+			.run("--spring.main.banner-mode=off", "--dlock.store=jdbc");
+	}
+
 	private static LockClient redisson(int port, boolean fair) {
 		RedissonClient client = startRedisson(port);
 		return new LockClient(fair ? client::getFairLock : client::getLock, client::shutdown);

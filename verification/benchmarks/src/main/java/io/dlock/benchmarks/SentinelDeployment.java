@@ -54,7 +54,23 @@ final class SentinelDeployment implements AutoCloseable {
 		}
 	}
 
-	private static void await(String description, Callable<Boolean> condition) throws Exception {
+	/** Starts a deployment with the settings of the Sentinel guide and no delay. */
+	static SentinelDeployment withRecommendedSettings() throws Exception {
+		SentinelDeployment deployment = new SentinelDeployment(0);
+		List<RedisServer> servers = new ArrayList<>(deployment.replicas);
+		servers.add(deployment.master);
+		for (RedisServer server : servers) {
+			server.execute("CONFIG", "SET", "min-replicas-to-write", "1", "min-replicas-max-lag", "2",
+					"repl-diskless-sync-delay", "0");
+		}
+		for (RedisServer sentinel : deployment.sentinels) {
+			sentinel.execute("SENTINEL", "SET", MASTER_NAME, "down-after-milliseconds", "2000", "failover-timeout",
+					"3000");
+		}
+		return deployment;
+	}
+
+	static void await(String description, Callable<Boolean> condition) throws Exception {
 		long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
 		while (!condition.call()) {
 			if (System.nanoTime() - deadline > 0) {
@@ -81,11 +97,19 @@ final class SentinelDeployment implements AutoCloseable {
 	}
 
 	private LockClient connectDlock(Map<String, Object> settings) {
+		ConfigurableApplicationContext context = startDlock(settings);
+		return new LockClient(context.getBean(LockRegistry.class)::obtain, context::close);
+	}
+
+	ConfigurableApplicationContext startDlock() {
+		return startDlock(Map.of());
+	}
+
+	private ConfigurableApplicationContext startDlock(Map<String, Object> settings) {
 		Map<String, Object> properties = new HashMap<>(settings);
 		properties.put("dlock.sentinel.master", MASTER_NAME);
 		properties.put("dlock.sentinel.nodes", String.join(",", sentinelAddresses()));
-		ConfigurableApplicationContext context = Library.startDlock(properties);
-		return new LockClient(context.getBean(LockRegistry.class)::obtain, context::close);
+		return Library.startDlock(properties);
 	}
 
 	LockClient connectRedisson() {
@@ -106,6 +130,14 @@ final class SentinelDeployment implements AutoCloseable {
 	void setDelayEnabled(boolean enabled) {
 		this.master.setDelayEnabled(enabled);
 		this.sentinels.forEach((sentinel) -> sentinel.setDelayEnabled(enabled));
+	}
+
+	/** Starts a planned failover, and waits until a sentinel reports the new master. */
+	void failOver() throws Exception {
+		Callable<String> address = () -> firstSentinel().execute("SENTINEL", "GET-MASTER-ADDR-BY-NAME", MASTER_NAME);
+		String formerAddress = address.call();
+		firstSentinel().execute("SENTINEL", "FAILOVER", MASTER_NAME);
+		await("a new master", () -> !address.call().equals(formerAddress));
 	}
 
 	void killReplicas() {
