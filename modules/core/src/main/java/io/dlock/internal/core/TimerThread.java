@@ -1,12 +1,9 @@
 package io.dlock.internal.core;
 
-import java.util.concurrent.Future;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadFactory;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
+import io.dlock.internal.store.LockFreeScheduler;
 import io.dlock.internal.store.StoreTimer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,15 +16,7 @@ final class TimerThread implements Timer {
 
 	private static final Logger logger = LoggerFactory.getLogger(TimerThread.class);
 
-	private final ScheduledThreadPoolExecutor executor;
-
-	TimerThread() {
-		this.executor = new ScheduledThreadPoolExecutor(1, threadFactory("dlock-timer"),
-				new ThreadPoolExecutor.DiscardPolicy());
-		this.executor.setRemoveOnCancelPolicy(true);
-		// If no thread can be created, fail now rather than while a lock is held.
-		this.executor.prestartCoreThread();
-	}
+	private final LockFreeScheduler scheduler = new LockFreeScheduler(threadFactory("dlock-timer"));
 
 	/**
 	 * Returns a factory for the threads of a registry. They outlive the caller that first
@@ -45,13 +34,14 @@ final class TimerThread implements Timer {
 
 	@Override
 	public Task schedule(long delayNanos, Runnable task) {
-		Future<?> scheduled = this.executor.schedule(() -> runAndLogFailure(task), delayNanos, TimeUnit.NANOSECONDS);
-		return () -> scheduled.cancel(false);
+		Runnable cancellation = this.scheduler.schedule(delayNanos, () -> runAndLogFailure(task));
+		return (cancellation != null) ? cancellation::run : () -> {
+		};
 	}
 
 	@Override
 	public void close() {
-		this.executor.shutdownNow();
+		this.scheduler.shutdownNow();
 	}
 
 	/** Runs a task whose failure must not affect subsequent tasks. */

@@ -3,9 +3,7 @@ package io.dlock.internal.store;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Future;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeoutException;
 
 /**
@@ -14,16 +12,7 @@ import java.util.concurrent.TimeoutException;
  */
 public final class StoreTimer {
 
-	private final ScheduledThreadPoolExecutor executor = new ScheduledThreadPoolExecutor(1,
-			(task) -> newThread("dlock-timeouts", task));
-
-	public StoreTimer() {
-		this.executor.setRemoveOnCancelPolicy(true);
-		// Scheduling a task wakes the thread only if that task is due first. This no-op
-		// stays ahead of the timeouts, which saves a wake-up per command.
-		Future<?> unused = this.executor.scheduleWithFixedDelay(() -> {
-		}, 200, 200, TimeUnit.MILLISECONDS);
-	}
+	private final LockFreeScheduler scheduler = new LockFreeScheduler((task) -> newThread("dlock-timeouts", task));
 
 	/**
 	 * Creates a daemon thread. It outlives the caller's work, so it inherits neither
@@ -42,24 +31,28 @@ public final class StoreTimer {
 			return future;
 		}
 		CompletableFuture<T> result = future.copy();
-		Future<?> timeoutTask = this.executor.schedule(
-				() -> result
-					.completeExceptionally(new TimeoutException("timed out after " + timeout.toMillis() + " ms")),
-				timeout.toNanos(), TimeUnit.NANOSECONDS);
-		CompletableFuture<T> unused = result.whenComplete((value, failure) -> timeoutTask.cancel(false));
+		Runnable cancellation = schedule(timeout.toNanos(), () -> result
+			.completeExceptionally(new TimeoutException("timed out after " + timeout.toMillis() + " ms")));
+		CompletableFuture<T> unused = result.whenComplete((value, failure) -> cancellation.run());
 		return result;
 	}
 
 	/** Returns an executor that starts each task after a delay. */
 	public Executor delayedExecutor(long delayNanos) {
-		return (task) -> {
-			Future<?> unused = this.executor.schedule(task, delayNanos, TimeUnit.NANOSECONDS);
-		};
+		return (task) -> schedule(delayNanos, task);
+	}
+
+	private Runnable schedule(long delayNanos, Runnable task) {
+		Runnable cancellation = this.scheduler.schedule(delayNanos, task);
+		if (cancellation == null) {
+			throw new RejectedExecutionException("The store has been stopped");
+		}
+		return cancellation;
 	}
 
 	/** Stops the thread once the scheduled tasks have run. */
 	public void close() {
-		this.executor.shutdown();
+		this.scheduler.shutdown();
 	}
 
 }

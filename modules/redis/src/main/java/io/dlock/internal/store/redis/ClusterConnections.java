@@ -53,6 +53,8 @@ final class ClusterConnections extends ConnectionSet {
 	/** When the next command may be sent to each unresponsive master, by its node ID. */
 	private final Map<String, Long> retryTimes = new ConcurrentHashMap<>();
 
+	private final SerialSender sender = new SerialSender();
+
 	private final AtomicBoolean refreshing = new AtomicBoolean();
 
 	/** Opens the connections, blocking until they are established. */
@@ -145,7 +147,7 @@ final class ClusterConnections extends ConnectionSet {
 			return notSent(master);
 		}
 		return sendToMaster(this.connection, keys[0],
-				(node) -> withTimeout(script.run(this.connection.async(), keys, arguments)));
+				(node) -> withTimeout(this.sender.send(() -> script.run(this.connection.async(), keys, arguments))));
 	}
 
 	/**

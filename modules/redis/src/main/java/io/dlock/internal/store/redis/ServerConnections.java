@@ -31,6 +31,8 @@ final class ServerConnections extends ConnectionSet {
 	/** Dedicated to {@code WAIT}, which blocks. Present only if there is a barrier. */
 	private final @Nullable StatefulRedisConnection<String, String> barrierConnection;
 
+	private final SerialSender sender = new SerialSender();
+
 	private final AtomicBoolean renewalSent = new AtomicBoolean();
 
 	/**
@@ -101,13 +103,20 @@ final class ServerConnections extends ConnectionSet {
 
 	@Override
 	CompletableFuture<List<Object>> send(LockScript script, String[] keys, String... arguments) {
-		// A new master has not cached the script, so each of the renewals that follow a
-		// reconnect would otherwise fail and be resent with the source.
-		boolean withSource = script == LockScript.RENEW && !this.renewalSent.getAndSet(true);
-		RedisAsyncCommands<String, String> commands = this.connection.async();
-		return sendMonitored(this.connection, () -> withTimeout(
-				withSource ? script.runSource(commands, keys, arguments) : script.run(commands, keys, arguments)),
+		return sendMonitored(this.connection,
+				() -> withTimeout(this.sender.send(() -> dispatch(script, keys, arguments))),
 				this::abandonAsUnresponsive);
+	}
+
+	/**
+	 * The first renewal carries its source. A new master has not cached the script, so
+	 * each of the renewals that follow a reconnect would otherwise fail and be resent.
+	 */
+	private CompletableFuture<List<Object>> dispatch(LockScript script, String[] keys, String[] arguments) {
+		if (script == LockScript.RENEW && !this.renewalSent.getAndSet(true)) {
+			return script.runSource(this.connection.async(), keys, arguments);
+		}
+		return script.run(this.connection.async(), keys, arguments);
 	}
 
 	@Override

@@ -1,0 +1,108 @@
+package io.dlock.internal.store;
+
+import java.lang.management.ManagementFactory;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
+
+import io.dlock.testing.ThreadPerTask;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+/**
+ * Tests for {@link LockFreeScheduler}.
+ */
+class LockFreeSchedulerTests {
+
+	private static final long MOMENT = Duration.ofMillis(20).toNanos();
+
+	private Thread thread;
+
+	private final LockFreeScheduler scheduler = new LockFreeScheduler((task) -> {
+		this.thread = new Thread(task);
+		return this.thread;
+	});
+
+	private final List<String> ran = new CopyOnWriteArrayList<>();
+
+	@AfterEach
+	void shutDown() throws InterruptedException {
+		this.scheduler.shutdownNow();
+		this.thread.join();
+	}
+
+	@Test
+	void tasksRunInOrderAfterTheirDelayUnlessCancelled() {
+		schedule(Long.MAX_VALUE, "never");
+		long start = System.nanoTime();
+		CompletableFuture<Long> elapsed = new CompletableFuture<>();
+		this.scheduler.schedule(0, () -> {
+			schedule(0, "first");
+			schedule(0, "cancelled").run();
+			schedule(-MOMENT, "second");
+			this.scheduler.schedule(MOMENT, () -> elapsed.complete(System.nanoTime() - start));
+		});
+		assertThat(elapsed.join()).isGreaterThanOrEqualTo(MOMENT);
+		assertThat(this.ran).containsExactly("first", "second");
+	}
+
+	@Test
+	void threadSurvivesErrorAndInterrupt() {
+		this.scheduler.schedule(0, () -> {
+			Thread.currentThread().interrupt();
+			throw new OutOfMemoryError();
+		});
+		schedule(MOMENT, "next");
+		await().until(() -> this.ran.contains("next"));
+	}
+
+	@Test
+	void taskThatArrivesWhileThreadParksIsNotMissed() {
+		for (int i = 0; i < 2000; i++) {
+			CompletableFuture<Void> done = new CompletableFuture<>();
+			this.scheduler.schedule(0, () -> done.complete(null));
+			assertThat(done).succeedsWithin(Duration.ofMinutes(1));
+		}
+	}
+
+	@Test
+	void concurrentCallersNeverPark() {
+		schedule(Long.MAX_VALUE, "loads the classes").run();
+		assertThat(Stream.generate(() -> CompletableFuture.supplyAsync(this::countParks, ThreadPerTask.EXECUTOR))
+			.limit(4)
+			.toList()).allSatisfy((parks) -> assertThat(parks.join()).isZero());
+	}
+
+	@Test
+	void shutdownRejectsNewTasksAndFinishesScheduledOnes() throws InterruptedException {
+		schedule(MOMENT, "scheduled");
+		Runnable cancellation = schedule(Long.MAX_VALUE, "cancelled");
+		this.scheduler.shutdown();
+		assertThat(schedule(Long.MAX_VALUE, "rejected")).isNull();
+		await().until(() -> this.ran.contains("scheduled"));
+		cancellation.run();
+		this.thread.join();
+	}
+
+	private long countParks() {
+		long before = waitedCount();
+		for (int i = 0; i < 20_000; i++) {
+			schedule(Long.MAX_VALUE, "cancelled").run();
+		}
+		return waitedCount() - before;
+	}
+
+	private static long waitedCount() {
+		return ManagementFactory.getThreadMXBean().getThreadInfo(Thread.currentThread().getId()).getWaitedCount();
+	}
+
+	private Runnable schedule(long delayNanos, String name) {
+		return this.scheduler.schedule(delayNanos, () -> this.ran.add(name));
+	}
+
+}
