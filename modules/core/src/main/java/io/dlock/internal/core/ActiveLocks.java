@@ -51,6 +51,9 @@ final class ActiveLocks implements LockStateMachine.Owner {
 	/** The queues of the keys that have waiters for permits or read locks. */
 	private final ConcurrentMap<String, SharedWaiterQueue> sharedQueues = new ConcurrentHashMap<>();
 
+	/** Striped, so that the store's threads do not wait behind the callers of a burst. */
+	private final List<Object> idMonitors = Stream.generate(Object::new).limit(256).toList();
+
 	private final AtomicReference<Phase> phase = new AtomicReference<>(Phase.RUNNING);
 
 	/** Reveals locks that are held too briefly for {@link #pollLockUse} to see them. */
@@ -115,9 +118,13 @@ final class ActiveLocks implements LockStateMachine.Owner {
 			return stateMachine(key, null);
 		}
 		// Atomic, so that onNotification does not take the new ID for an abandoned one.
-		synchronized (this) {
+		synchronized (idMonitor(key)) {
 			return stateMachine(key, this.store.nextGrantId(key));
 		}
+	}
+
+	private Object idMonitor(String key) {
+		return this.idMonitors.get(Math.floorMod(key.hashCode(), this.idMonitors.size()));
 	}
 
 	/**
@@ -127,7 +134,7 @@ final class ActiveLocks implements LockStateMachine.Owner {
 	 */
 	void onNotification(GrantId id) {
 		LockStateMachine shared;
-		synchronized (this) {
+		synchronized (idMonitor(id.key())) {
 			if (!this.store.hasIssued(id)) {
 				return;
 			}
@@ -278,8 +285,20 @@ final class ActiveLocks implements LockStateMachine.Owner {
 	 */
 	Stream<HeldLease> leasesInUse(long shutdownThreadId) {
 		return Stream.concat(leases().stream(), this.permits.leases().stream())
-			.filter((lease) -> !lease.definition().isWorker() && !isStartupLease(lease))
-			.filter((lease) -> lease.isUsedOutside(shutdownThreadId));
+			.filter((lease) -> mayHaveWork(lease, shutdownThreadId));
+	}
+
+	/**
+	 * Tests whether {@link #leasesInUse} has a lease, without visiting the other locks.
+	 */
+	boolean isInUse(HeldLease lease, long shutdownThreadId) {
+		LockStateMachine owner = this.stateMachines.get(lease.grant().isShared() ? lease.grant().id() : lease.key());
+		boolean current = owner != null && owner.currentLease() == lease;
+		return (current || this.permits.contains(lease)) && mayHaveWork(lease, shutdownThreadId);
+	}
+
+	private boolean mayHaveWork(HeldLease lease, long shutdownThreadId) {
+		return !lease.definition().isWorker() && !isStartupLease(lease) && lease.isUsedOutside(shutdownThreadId);
 	}
 
 	/** See {@link DefaultLockRegistry#pollLockUse}. */

@@ -21,9 +21,9 @@ import org.jspecify.annotations.Nullable;
  * Limits the commands in flight, so that a burst waits in this instance. On the
  * connection, its commands would time out and delay the renewals.
  * <p>
- * Each server has a {@link Lane} for each {@link Kind} of command. If the lane has room,
- * the caller sends its command immediately. Otherwise the command waits for its turn, and
- * the timer thread sends it.
+ * Each server has a {@link Lane} for each {@link Kind} of command. Normally, the caller
+ * sends its command immediately. Once a lane is full, commands wait for their turn, and
+ * the timer thread sends them.
  * <p>
  * This class is thread-safe. It takes no lock, because the threads of the store must not
  * wait behind thousands of callers.
@@ -61,10 +61,19 @@ final class CommandQueue {
 	/**
 	 * Runs an action when it may send one command. The action creates the command only
 	 * then, and sends nothing if the command is no longer needed.
-	 * @return whether the action ran without waiting
+	 * @return {@code false} if the action has to wait behind other commands
 	 */
 	boolean submit(String key, Kind kind, Consumer<Turn> action) {
 		return lane(key, kind).submit(key, action);
+	}
+
+	/**
+	 * Like {@link #submit}, but always queues the action. In an outage, commands fail too
+	 * quickly to fill a lane, so thousands of retries would otherwise run on the timer
+	 * thread ahead of the renewals and the lanes of other servers.
+	 */
+	void submitRetry(String key, Kind kind, Consumer<Turn> action) {
+		lane(key, kind).enqueue(key, action);
 	}
 
 	/** Returns whether a command that is submitted now would have to wait. */
@@ -226,11 +235,15 @@ final class CommandQueue {
 				action.accept(this);
 				return true;
 			}
+			enqueue(key, action);
+			return false;
+		}
+
+		void enqueue(String key, Consumer<Turn> action) {
 			Entry entry = new Entry(key, action, this.rejection);
 			this.waiting.incrementAndGet();
 			this.entries.add(entry);
 			this.server.scheduleDrain();
-			return false;
 		}
 
 		boolean hasBacklog() {

@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
@@ -269,7 +270,13 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 		else if (!request.isAwaitingTurn()) {
 			request.cancelPoll();
 			CommandQueue.Kind kind = request.commandKind();
-			defer(() -> this.commands.submit(this.key, kind, (turn) -> transition(() -> onTurn(request, turn))));
+			Consumer<CommandQueue.Turn> action = (turn) -> transition(() -> onTurn(request, turn));
+			if (request.failure() != null) {
+				defer(() -> this.commands.submitRetry(this.key, kind, action));
+			}
+			else {
+				defer(() -> this.commands.submit(this.key, kind, action));
+			}
 			request.onAwaitingTurn();
 		}
 	}

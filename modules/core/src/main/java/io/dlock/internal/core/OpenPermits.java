@@ -78,6 +78,10 @@ final class OpenPermits {
 		}
 	}
 
+	boolean contains(HeldLease lease) {
+		return !lease.isReleased() && this.stopRequests.containsKey(lease);
+	}
+
 	/** Returns the leases of the open permits, whether they are valid or lost. */
 	List<HeldLease> leases() {
 		synchronized (this.stopRequests) {

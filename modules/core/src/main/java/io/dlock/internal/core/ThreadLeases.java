@@ -6,7 +6,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -38,6 +40,9 @@ final class ThreadLeases {
 
 	private final ThreadLocal<Holds> holds = ThreadLocal.withInitial(Holds::new);
 
+	private final ThreadLocal<Set<LeaseHandle.Registration>> ownedHandles = ThreadLocal
+		.withInitial(ConcurrentHashMap::newKeySet);
+
 	/** Set before the first lease is acquired, if the application uses transactions. */
 	private volatile @Nullable TransactionBinding transactionBinding;
 
@@ -50,6 +55,11 @@ final class ThreadLeases {
 
 	void trackUnitsOfWork(Function<Consumer<Object>, @Nullable Object> resolver) {
 		this.unitOfWorkResolver = resolver;
+	}
+
+	/** Returns the open handles of the current thread, as a live, thread-safe set. */
+	Set<LeaseHandle.Registration> ownedHandles() {
+		return this.ownedHandles.get();
 	}
 
 	/** Returns the leases on which the current thread has a hold. */

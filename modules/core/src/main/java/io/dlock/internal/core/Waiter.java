@@ -3,13 +3,14 @@ package io.dlock.internal.core;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.stream.Stream;
+import java.util.function.Predicate;
 
 import io.dlock.FailureReason;
 import io.dlock.LockException;
@@ -18,6 +19,7 @@ import io.dlock.LockRegistryClosedException;
 import io.dlock.LockTimeoutException;
 import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockListeningEvent;
+import io.dlock.internal.store.CommandNotSentException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,7 +54,7 @@ final class Waiter {
 
 	private final String threadName = Thread.currentThread().getName();
 
-	private final long threadId = Thread.currentThread().getId();
+	private final Set<LeaseHandle.Registration> threadHandles;
 
 	private final boolean createdInCall = CallContext.current() != null;
 
@@ -77,6 +79,9 @@ final class Waiter {
 	 * the state machine.
 	 */
 	private boolean awaitingFinalPoll;
+
+	/** Whether a request was sent and failed, which a backlog cannot explain. */
+	private volatile boolean storeFailed;
 
 	private final Timer timer;
 
@@ -109,6 +114,7 @@ final class Waiter {
 		this.events = events;
 		this.outageTracker = outageTracker;
 		this.threadLeases = threadLeases;
+		this.threadHandles = threadLeases.ownedHandles();
 		this.createdAt = timer.nanoTime();
 		boolean mayDeadlock = timeoutNanos == NO_TIMEOUT && !isLeadership();
 		this.implicitTimeout = mayDeadlock && threadLeases.isInTransaction();
@@ -141,9 +147,9 @@ final class Waiter {
 		return this.threadName;
 	}
 
-	/** Returns whether the caller runs in a locked call or uses one of the leases. */
-	boolean isNestedIn(Stream<HeldLease> leases) {
-		return this.createdInCall || leases.anyMatch((lease) -> lease.isUsedBy(this.threadId));
+	/** Returns whether the caller runs in a locked call or uses a matching lease. */
+	boolean isNestedIn(Predicate<HeldLease> filter) {
+		return this.createdInCall || this.threadHandles.stream().anyMatch((handle) -> filter.test(handle.lease()));
 	}
 
 	// Called by the queue during a transition
@@ -182,7 +188,7 @@ final class Waiter {
 	}
 
 	private boolean canTimeOutInBacklog() {
-		return canWait() && this.outageTracker.isBusy(this.definition.key());
+		return canWait() && !this.storeFailed && this.outageTracker.isBusy(this.definition.key());
 	}
 
 	/** Keeps this waiter for one more response although its timeout has elapsed. */
@@ -211,6 +217,9 @@ final class Waiter {
 
 	/** Reports a failed request. See {@link #shouldGiveUp} for the parameters. */
 	void onRequestFailed(Throwable failure, long outageNanos, boolean permanent) {
+		if (!(failure instanceof CommandNotSentException)) {
+			this.storeFailed = true;
+		}
 		report((submittedBy) -> submittedBy.onRequestFailed(failure, outageNanos, permanent));
 	}
 
@@ -348,7 +357,7 @@ final class Waiter {
 		long untilOwnTimeout = this.createdAt + this.timeoutNanos - this.timer.nanoTime();
 		long untilCommandTimeout = this.outageTracker.untilCommandTimeoutNanos(this.createdAt + ageAtLastResponse());
 		long remainingNanos = Math.max(untilOwnTimeout, untilCommandTimeout);
-		if (remainingNanos <= 0 && (!canWait() || canTimeOutInBacklog())) {
+		if (remainingNanos <= 0 && (canWait() ? canTimeOutInBacklog() : !this.storeFailed)) {
 			if (canWait()) {
 				onTimeout(); // The waiter stays if its request has just been sent.
 			}

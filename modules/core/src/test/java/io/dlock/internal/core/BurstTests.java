@@ -2,6 +2,7 @@ package io.dlock.internal.core;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -219,6 +220,16 @@ class BurstTests {
 	}
 
 	@Test
+	void backlogDoesNotHideFailureOfOwnRequest() {
+		List<CompletableFuture<?>> calls = List.of(this.fixture.tryAcquire("a"), this.fixture.tryAcquire("b", SECOND));
+		sent(Acquire.class).forEach(
+				(command) -> command.result().completeExceptionally(new ConcurrentModificationException("locked row")));
+		burst(this.fixture::acquire);
+		grantOnePerSecond(2);
+		calls.forEach(BurstTests::assertUnavailable);
+	}
+
+	@Test
 	void timedCallReportsOutageThatBeganDuringBurst() {
 		burst(this.fixture::acquire);
 		CompletableFuture<Optional<Lease>> call = this.fixture.tryAcquire("a", Duration.ofMillis(2500));
@@ -255,6 +266,35 @@ class BurstTests {
 		assertThat(sent(Acquire.class)).hasSize(LIMIT);
 		this.fixture.addWaiter("a");
 		assertThat(this.fixture.nextAcquire().id().key()).isEqualTo("a");
+	}
+
+	@Test
+	void retriesDoNotDelayOtherTimerTasks() {
+		burst(this.fixture::acquire);
+		for (int i = 0; i < CALLS / LIMIT; i++) {
+			sent(Acquire.class).forEach(Acquire::failNotSent);
+		}
+		List<Acquire> sentFirst = new ArrayList<>();
+		this.time.schedule(RegistrySettings.RETRY_DELAY_NANOS,
+				() -> sentFirst.addAll(this.fixture.store.drain(Acquire.class)));
+		this.time.advance(SECOND);
+		assertThat(sentFirst).isEmpty();
+		assertThat(respondToAll()).hasSize(CALLS);
+	}
+
+	@Test
+	void shutdownInspectsOnlyOpenHandlesOfWaitingThread() {
+		List<CompletableFuture<Lease>> leases = burst(this.fixture::acquire);
+		respondToAll();
+		List<LeaseHandle> owned = leases.stream()
+			.limit(3)
+			.map((lease) -> ((LeaseHandle) lease.join()).ownedByCurrentThread())
+			.toList();
+		owned.get(1).discard();
+		owned.get(2).detachFromThread();
+		List<String> inspected = new ArrayList<>();
+		SharedLeases.enqueue(this.fixture.registry, 1, SECOND).isNestedIn((lease) -> !inspected.add(lease.key()));
+		assertThat(inspected).containsExactly("item:0");
 	}
 
 	@Test

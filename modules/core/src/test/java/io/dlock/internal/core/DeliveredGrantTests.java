@@ -74,6 +74,7 @@ class DeliveredGrantTests {
 		this.fixture.nextAcquire().timeOut();
 		this.handover.complete(new Handover(100, RegistryFixture.TTL));
 		assertThat(this.waiting).isNotDone();
+		this.fixture.time.advance(Duration.ZERO);
 		assertThat(this.fixture.nextAcquire().id()).isEqualTo(this.request.id());
 	}
 
