@@ -44,14 +44,14 @@ import static org.awaitility.Awaitility.await;
 class HealthAtStartupTests {
 
 	/** Keeps the first connection attempt running for as long as the store is paused. */
-	private static final String LONG_TIMEOUT = "dlock.command-timeout=1m";
+	private static final String[] LONG_TIMEOUTS = { "dlock.connect-timeout=1m", "dlock.command-timeout=1m" };
 
 	private static final ApplicationContextRunner contextRunner = new ApplicationContextRunner()
-		.withConfiguration(
-				AutoConfigurations.of(DlockAutoConfiguration.class,
-						BootCompatibility.isBoot3() ? DlockBoot3HealthAutoConfiguration.class
-								: DlockHealthAutoConfiguration.class))
-		.withPropertyValues("dlock.store=redis", LONG_TIMEOUT);
+		.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class,
+				BootCompatibility.isBoot3() ? DlockBoot3HealthAutoConfiguration.class
+						: DlockHealthAutoConfiguration.class))
+		.withPropertyValues("dlock.store=redis")
+		.withPropertyValues(LONG_TIMEOUTS);
 
 	@AutoClose
 	private static final RedisServer redis = RedisServer.start();
@@ -153,7 +153,8 @@ class HealthAtStartupTests {
 
 	private static ConfigurableApplicationContext startWebFluxApplication() {
 		return new SpringApplicationBuilder(Application.class).web(WebApplicationType.REACTIVE)
-			.run("--server.port=0", "--dlock.store=redis", "--dlock.port=" + redis.port(), "--" + LONG_TIMEOUT,
+			.properties(LONG_TIMEOUTS)
+			.run("--server.port=0", "--dlock.store=redis", "--dlock.port=" + redis.port(),
 					"--management.endpoint.health.probes.enabled=true", "--management.health.redis.enabled=false",
 					"--management.health.diskspace.enabled=false");
 	}
