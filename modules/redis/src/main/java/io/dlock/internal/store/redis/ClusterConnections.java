@@ -53,7 +53,7 @@ final class ClusterConnections extends ConnectionSet {
 	/** When the next command may be sent to each unresponsive master, by its node ID. */
 	private final Map<String, Long> retryTimes = new ConcurrentHashMap<>();
 
-	private final SerialSender sender = new SerialSender();
+	private final SerialSender sender = new SerialSender(timer().delayedExecutor(0));
 
 	private final AtomicBoolean refreshing = new AtomicBoolean();
 

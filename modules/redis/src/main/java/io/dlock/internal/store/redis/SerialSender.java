@@ -3,40 +3,84 @@ package io.dlock.internal.store.redis;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 
 /**
- * Passes commands to Lettuce in order and from one thread at a time, without blocking. If
- * another thread is sending, that thread also sends the new command.
- * <p>
+ * Passes commands to Lettuce in order and from one thread at a time, without blocking.
  * Lettuce takes a lock for each command. In a burst, a virtual thread that waits for that
  * lock can lack a carrier for seconds, and would block the renewals and the event loop
- * behind it. This class is thread-safe.
+ * behind it. Platform threads do not have this problem, so commands pass straight through
+ * until a virtual thread sends one.
+ * <p>
+ * A command that arrives while another is being sent is left to an executor. The sending
+ * thread must not take it over, because that thread may be the event loop, whose writes
+ * overtake those of other threads. This class is thread-safe.
  */
 final class SerialSender {
 
-	private final Queue<Runnable> commands = new ConcurrentLinkedQueue<>();
+	private final Queue<Runnable> queue = new ConcurrentLinkedQueue<>();
 
-	private final AtomicBoolean sending = new AtomicBoolean();
+	/** The number of commands that are queued or being sent. */
+	private final AtomicInteger pending = new AtomicInteger();
 
-	<T> CompletableFuture<T> send(Supplier<CompletableFuture<T>> command) {
-		return CompletableFuture.completedFuture(command).thenComposeAsync(Supplier::get, this::execute);
+	private final Executor executor;
+
+	private volatile boolean virtualThreadSeen;
+
+	SerialSender(Executor executor) {
+		this.executor = executor;
 	}
 
-	private void execute(Runnable command) {
-		this.commands.add(command);
-		while (!this.commands.isEmpty() && this.sending.compareAndSet(false, true)) {
-			try {
-				Runnable next = this.commands.poll();
-				if (next != null) {
-					next.run();
-				}
+	<T> CompletableFuture<T> send(Supplier<CompletableFuture<T>> command) {
+		if (!this.virtualThreadSeen) {
+			// Thread.isVirtual() requires Java 21.
+			if (!Thread.currentThread().getClass().getName().endsWith("VirtualThread")) {
+				return command.get();
 			}
-			finally {
-				this.sending.set(false);
-			}
+			this.virtualThreadSeen = true;
 		}
+		if (!this.pending.compareAndSet(0, 1)) {
+			return CompletableFuture.completedFuture(command).thenComposeAsync(Supplier::get, this::enqueue);
+		}
+		try {
+			return command.get();
+		}
+		finally {
+			onSent(1);
+		}
+	}
+
+	private void enqueue(Runnable command) {
+		this.queue.add(command);
+		if (this.pending.getAndIncrement() == 0) {
+			scheduleBatch();
+		}
+	}
+
+	private void onSent(int count) {
+		if (this.pending.addAndGet(-count) > 0) {
+			scheduleBatch();
+		}
+	}
+
+	private void scheduleBatch() {
+		try {
+			this.executor.execute(this::sendBatch);
+		}
+		catch (RejectedExecutionException ex) {
+			sendBatch(); // The store has stopped, so the commands fail.
+		}
+	}
+
+	private void sendBatch() {
+		int count = this.pending.get();
+		for (int i = 0; i < count; i++) {
+			this.queue.remove().run();
+		}
+		onSent(count);
 	}
 
 }

@@ -31,7 +31,7 @@ final class ServerConnections extends ConnectionSet {
 	/** Dedicated to {@code WAIT}, which blocks. Present only if there is a barrier. */
 	private final @Nullable StatefulRedisConnection<String, String> barrierConnection;
 
-	private final SerialSender sender = new SerialSender();
+	private final SerialSender sender = new SerialSender(timer().delayedExecutor(0));
 
 	private final AtomicBoolean renewalSent = new AtomicBoolean();
 

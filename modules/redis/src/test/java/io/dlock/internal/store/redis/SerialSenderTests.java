@@ -3,23 +3,37 @@ package io.dlock.internal.store.redis;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 import io.dlock.testing.ThreadPerTask;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+import org.springframework.core.task.VirtualThreadTaskExecutor;
+
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 /**
  * Tests for {@link SerialSender}.
  */
+@Tag("pinning")
 class SerialSenderTests {
 
-	private final SerialSender sender = new SerialSender();
+	private final List<Runnable> tasks = new ArrayList<>();
+
+	private final SerialSender sender = new SerialSender(this.tasks::add);
 
 	private final List<String> sent = new ArrayList<>();
 
 	@Test
-	void concurrentCommandsAreSentInOrderWithoutBlockingTheirCaller() {
+	void platformThreadsSendDirectly() {
+		assertThat(this.sender.send(() -> this.sender.send(() -> record("nested")))).isDone();
+	}
+
+	@Test
+	void concurrentCommandsAreSentInOrderByExecutor() throws InterruptedException {
+		sendOnVirtualThread();
 		CompletableFuture<String> result = this.sender.send(() -> {
 			CompletableFuture.runAsync(() -> {
 				assertThat(this.sender.send(() -> record("second"))).isNotDone();
@@ -28,20 +42,46 @@ class SerialSenderTests {
 			return record("first");
 		});
 		assertThat(result).isCompletedWithValue("first");
-		assertThat(this.sent).containsExactly("first", "second", "third");
+		assertThat(this.sender.send(() -> record("fourth"))).isNotDone();
+		assertThat(this.sent).containsExactly("first");
+		this.tasks.forEach(Runnable::run);
+		assertThat(this.sent).containsExactly("first", "second", "third", "fourth");
+		assertThat(this.sender.send(() -> record("fifth"))).isDone();
 	}
 
 	@Test
-	void exceptionFailsOnlyItsCommand() {
-		assertThat(this.sender.send(() -> {
+	void exceptionFailsOnlyItsCommand() throws InterruptedException {
+		sendOnVirtualThread();
+		Supplier<CompletableFuture<String>> failing = () -> {
 			throw new IllegalStateException();
-		})).isCompletedExceptionally();
+		};
+		assertThatIllegalStateException().isThrownBy(() -> this.sender.send(failing));
+		CompletableFuture<String> queued = this.sender.send(() -> this.sender.send(failing));
+		this.tasks.forEach(Runnable::run);
+		assertThat(queued).isCompletedExceptionally();
 		assertThat(this.sender.send(() -> record("next"))).isCompletedWithValue("next");
+	}
+
+	private void sendOnVirtualThread() throws InterruptedException {
+		Runnable task = () -> this.sender.send(() -> CompletableFuture.completedFuture("")).join();
+		Thread thread = (Runtime.version().feature() >= 21)
+				? new VirtualThreadTaskExecutor().getVirtualThreadFactory().newThread(task)
+				: new FakeVirtualThread(task);
+		thread.start();
+		thread.join();
 	}
 
 	private CompletableFuture<String> record(String command) {
 		this.sent.add(command);
 		return CompletableFuture.completedFuture(command);
+	}
+
+	private static final class FakeVirtualThread extends Thread {
+
+		FakeVirtualThread(Runnable task) {
+			super(task);
+		}
+
 	}
 
 }
