@@ -1,9 +1,13 @@
 package io.dlock.internal.store;
 
-import java.util.concurrent.ConcurrentNavigableMap;
-import java.util.concurrent.ConcurrentSkipListMap;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.PriorityQueue;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 
 import org.jspecify.annotations.Nullable;
@@ -21,7 +25,18 @@ public final class LockFreeScheduler {
 	/** Longer delays are capped so that deadlines cannot overflow. */
 	private static final long MAX_DELAY_NANOS = Long.MAX_VALUE / 2;
 
-	private final ConcurrentNavigableMap<Deadline, Runnable> tasks = new ConcurrentSkipListMap<>();
+	/** The interval at which cancelled tasks are removed. */
+	private final long purgeIntervalNanos;
+
+	/** New tasks. Most are timeouts, which are cancelled before they are sorted. */
+	private final Queue<Task> inbox = new ConcurrentLinkedQueue<>();
+
+	/** Confined to the scheduler's thread. */
+	private final Queue<Task> sorted = new PriorityQueue<>(
+			Comparator.comparingLong(Task::dueAt).thenComparingLong(Task::sequence));
+
+	/** Confined to the scheduler's thread. */
+	private long purgeAt;
 
 	private final AtomicLong sequence = new AtomicLong();
 
@@ -30,35 +45,45 @@ public final class LockFreeScheduler {
 	private final Thread thread;
 
 	/** A task that is due before this time has to wake the thread. */
-	private volatile long wakeAt = Long.MAX_VALUE;
+	private volatile long wakeAt;
 
 	private volatile boolean shutDown;
 
+	private volatile boolean stopped;
+
 	/** Starts the thread now, so that no task depends on the creation of a thread. */
 	public LockFreeScheduler(ThreadFactory threadFactory) {
+		this(threadFactory, Duration.ofSeconds(1));
+	}
+
+	LockFreeScheduler(ThreadFactory threadFactory, Duration purgeInterval) {
+		this.purgeIntervalNanos = purgeInterval.toNanos();
 		this.thread = threadFactory.newThread(this::run);
 		this.thread.start();
 	}
 
 	/**
-	 * Schedules a task, which must not block and must report its own failures.
-	 * @return the action that cancels the task, or {@code null} after a shutdown
+	 * Schedules an action, which must not block and must report its own failures.
+	 * @return a callback that cancels the action, or {@code null} after a shutdown
 	 */
-	public @Nullable Runnable schedule(long delayNanos, Runnable task) {
+	public @Nullable Runnable schedule(long delayNanos, Runnable action) {
+		if (this.shutDown) {
+			return null;
+		}
 		long dueAt = elapsedNanos() + Math.min(Math.max(0, delayNanos), MAX_DELAY_NANOS);
-		Deadline deadline = new Deadline(dueAt, this.sequence.incrementAndGet());
-		this.tasks.put(deadline, task);
-		if (this.shutDown && cancel(deadline)) { // The thread may have ended.
+		Task task = new Task(dueAt, this.sequence.incrementAndGet(), new AtomicReference<>(action));
+		this.inbox.add(task);
+		if (this.shutDown && cancel(task)) { // The thread may have just ended.
 			return null;
 		}
 		if (dueAt < this.wakeAt) {
 			LockSupport.unpark(this.thread);
 		}
-		return () -> cancel(deadline);
+		return () -> cancel(task);
 	}
 
-	private boolean cancel(Deadline deadline) {
-		boolean cancelled = this.tasks.remove(deadline) != null;
+	private boolean cancel(Task task) {
+		boolean cancelled = task.claim() != null;
 		if (this.shutDown) {
 			LockSupport.unpark(this.thread);
 		}
@@ -73,36 +98,52 @@ public final class LockFreeScheduler {
 
 	/** Rejects new tasks, and cancels the scheduled ones. */
 	public void shutdownNow() {
+		this.stopped = true;
 		shutdown();
-		this.tasks.keySet().forEach(this::cancel);
 	}
 
 	private void run() {
-		while (!this.shutDown || !this.tasks.isEmpty()) {
+		while (!this.stopped && !(this.shutDown && this.inbox.isEmpty() && this.sorted.isEmpty())) {
 			try {
+				sortNewTasks();
 				runOrAwaitFirstTask();
 			}
 			catch (Throwable ex) {
 				// The thread must survive even an OutOfMemoryError.
 			}
 		}
+		this.inbox.clear();
+		this.sorted.clear();
+	}
+
+	private void sortNewTasks() {
+		for (Task task = this.inbox.peek(); task != null; task = this.inbox.peek()) {
+			if (!task.isClaimed()) {
+				this.sorted.add(task);
+			}
+			this.inbox.remove(); // Last, so that an OutOfMemoryError loses no task.
+		}
+		if (elapsedNanos() >= this.purgeAt) {
+			this.purgeAt = elapsedNanos() + this.purgeIntervalNanos;
+			this.sorted.removeIf(Task::isClaimed);
+		}
 	}
 
 	private void runOrAwaitFirstTask() {
 		Thread.interrupted(); // An interrupted thread cannot park.
-		// First, so that a task that the next statement misses wakes the thread.
-		this.wakeAt = Long.MAX_VALUE;
-		Deadline first = this.tasks.ceilingKey(Deadline.EARLIEST);
-		long dueAt = (first != null) ? first.dueAt() : Long.MAX_VALUE;
-		this.wakeAt = dueAt;
-		long delayNanos = dueAt - elapsedNanos();
-		if (first == null || delayNanos > 0) {
-			LockSupport.parkNanos(this, delayNanos);
-			return;
+		Task first = this.sorted.peek();
+		if (first != null && (first.isClaimed() || first.dueAt() <= elapsedNanos())) {
+			Runnable action = this.sorted.remove().claim();
+			if (action != null) {
+				action.run();
+			}
 		}
-		Runnable task = this.tasks.remove(first);
-		if (task != null) {
-			task.run();
+		else if (first != null || !this.shutDown) {
+			this.wakeAt = (first != null) ? Math.min(first.dueAt(), this.purgeAt) : this.purgeAt;
+			// A concurrent schedule() may have read the previous time.
+			if (this.inbox.isEmpty()) {
+				LockSupport.parkNanos(this, this.wakeAt - elapsedNanos());
+			}
 		}
 	}
 
@@ -110,14 +151,15 @@ public final class LockFreeScheduler {
 		return System.nanoTime() - this.startNanos;
 	}
 
-	private record Deadline(long dueAt, long sequence) implements Comparable<Deadline> {
+	private record Task(long dueAt, long sequence, AtomicReference<@Nullable Runnable> action) {
 
-		static final Deadline EARLIEST = new Deadline(Long.MIN_VALUE, 0);
+		/** Returns the action to the first caller, which either runs or discards it. */
+		@Nullable Runnable claim() {
+			return this.action.getAndSet(null);
+		}
 
-		@Override
-		public int compareTo(Deadline other) {
-			int byTime = Long.compare(this.dueAt, other.dueAt);
-			return (byTime != 0) ? byTime : Long.compare(this.sequence, other.sequence);
+		boolean isClaimed() {
+			return this.action.get() == null;
 		}
 
 	}

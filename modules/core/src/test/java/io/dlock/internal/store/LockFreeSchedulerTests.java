@@ -23,10 +23,11 @@ class LockFreeSchedulerTests {
 
 	private Thread thread;
 
+	/** Purges rarely, because a purge would hide a missed wakeup. */
 	private final LockFreeScheduler scheduler = new LockFreeScheduler((task) -> {
 		this.thread = new Thread(task);
 		return this.thread;
-	});
+	}, Duration.ofDays(1));
 
 	private final List<String> ran = new CopyOnWriteArrayList<>();
 
