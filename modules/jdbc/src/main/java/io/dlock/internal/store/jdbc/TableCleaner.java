@@ -64,7 +64,7 @@ final class TableCleaner {
 				return INTERVAL_NANOS;
 			}
 		}
-		catch (SQLException ex) {
+		catch (SQLException | RuntimeException ex) {
 			if (++this.failures == MAX_ATTEMPTS) {
 				logger.warn("Failed to delete expired rows from tables '{}' and '{}': {}", this.settings.table(),
 						this.settings.fenceTable(), ex.getMessage());
