@@ -100,8 +100,9 @@ import org.jspecify.annotations.Nullable;
  * fix is thrown immediately. If the application context is stopped or closed, the methods
  * throw {@link LockRegistryClosedException}.
  * <p>
- * A caller whose wait times out first leaves the store's queue. If the store stops
- * responding at that moment, the call returns up to {@code dlock.command-timeout} late.
+ * A caller whose wait times out first leaves the store's queue, unless doing so means
+ * waiting behind a burst. If the store stops responding at that moment, the call returns
+ * up to {@code dlock.command-timeout} late.
  * <p>
  * Implementations are thread-safe. Two locks are equal if they have the same key, belong
  * to the same registry, and are both exclusive or both read locks.

@@ -289,7 +289,8 @@ final class ActiveLocks implements LockStateMachine.Owner {
 	}
 
 	/**
-	 * Tests whether {@link #leasesInUse} has a lease, without visiting the other locks.
+	 * Returns whether {@link #leasesInUse} contains the given lease, without visiting the
+	 * other locks.
 	 */
 	boolean isInUse(HeldLease lease, long shutdownThreadId) {
 		LockStateMachine owner = this.stateMachines.get(lease.grant().isShared() ? lease.grant().id() : lease.key());

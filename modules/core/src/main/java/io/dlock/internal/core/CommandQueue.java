@@ -33,7 +33,7 @@ final class CommandQueue {
 	/** Enough for each of Tomcat's 200 threads, and about 10 ms of work for Redis. */
 	static final int MAX_IN_FLIGHT = 256;
 
-	/** Greater, because all locks have to be restored promptly after a reconnect. */
+	/** A higher limit, because all locks must be restored promptly after a reconnect. */
 	static final int MAX_RENEWALS_IN_FLIGHT = 1024;
 
 	/** The limit for acquisitions while renewals are waiting. */
@@ -111,7 +111,7 @@ final class CommandQueue {
 		 */
 		QUERY(MAX_IN_FLIGHT),
 
-		/** A search for all locks, each of which the store may describe separately. */
+		/** A listing of all locks, which may take one command per lock. */
 		LISTING(4),
 
 		ACQUISITION(MAX_IN_FLIGHT);
@@ -256,8 +256,8 @@ final class CommandQueue {
 
 		/**
 		 * No acquisition or query overtakes a release, because it could find a lock that
-		 * this instance has given up. Acquisitions also yield to the renewals, to which
-		 * each new lock adds.
+		 * this instance has given up. Acquisitions also yield to the renewals, because
+		 * each new lock has to be renewed too.
 		 */
 		private boolean hasRoom() {
 			if (isBehind(Kind.URGENT_RELEASE) || isBehind(Kind.RELEASE)) {

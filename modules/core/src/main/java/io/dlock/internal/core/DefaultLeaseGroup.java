@@ -69,7 +69,7 @@ public record DefaultLeaseGroup(List<Lease> leases) implements LeaseGroup, Admis
 		}
 	}
 
-	/** Closes all scopes as nested try-with-resources statements would, but in a loop. */
+	/** Closes all scopes, innermost first, and throws the first failure. */
 	private static void exit(Deque<ThreadLeases.Scope> entered) {
 		try {
 			while (!entered.isEmpty()) {

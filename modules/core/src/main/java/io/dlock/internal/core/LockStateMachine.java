@@ -210,7 +210,8 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 	/**
 	 * Fails a waiter, unless it already has an outcome. If no other waiter needs the
 	 * request, it is released, and the waiter completes only after the first release
-	 * attempt. Until then, the store could still hand the lock over to this instance.
+	 * attempt, unless that attempt has to wait behind a burst. Until then, the store
+	 * could still hand the lock over to this instance.
 	 */
 	@Override
 	public void dequeue(Waiter waiter, FailureReason reason) {

@@ -217,7 +217,7 @@ final class ThreadLeases {
 		};
 	}
 
-	/** Runs a callback that enters no lock. See {@link Holds#discardLostSince}. */
+	/** Runs a callback without adding a hold. See {@link Holds#discardLostSince}. */
 	<T, E extends Throwable> T runCallback(LockedCallable<T, E> work) throws E {
 		Holds holds = this.holds.get();
 		long locksBefore = holds.lockCount;
@@ -387,8 +387,8 @@ final class ThreadLeases {
 
 		/**
 		 * A shutdown, or closing {@code currentLease()}, releases a lease without ending
-		 * its holds. Those of other keys are purged only occasionally: after inspecting
-		 * 1,000 holds, for example, not again for 1,000 new keys.
+		 * its holds. The holds of other keys are purged only occasionally. For example,
+		 * if a purge inspects 1,000 holds, the next one runs after 1,000 new keys.
 		 */
 		private void purgeReleased(String key) {
 			List<Hold> candidates = of(key);

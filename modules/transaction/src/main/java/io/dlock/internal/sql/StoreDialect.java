@@ -80,7 +80,10 @@ public interface StoreDialect extends Dialect {
 	 */
 	@Nullable String updateWithoutWaiting(Connection connection, String table) throws SQLException;
 
-	/** Returns a delete by primary key, without its {@code WHERE} clause. */
+	/**
+	 * Returns a {@code DELETE} statement that uses the primary key, without its
+	 * {@code WHERE} clause.
+	 */
 	String deleteFrom(String table);
 
 	/** Returns an expression whose value differs between server processes. */
