@@ -8,6 +8,8 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 
+import io.netty.util.concurrent.FastThreadLocalThread;
+
 /**
  * Passes commands to Lettuce in order and from one thread at a time, without blocking.
  * Lettuce takes a lock for each command. In a burst, a virtual thread that waits for that
@@ -15,9 +17,9 @@ import java.util.function.Supplier;
  * behind it. Platform threads do not have this problem, so commands pass straight through
  * until a virtual thread sends one.
  * <p>
- * A command that arrives while another is being sent is left to an executor. The sending
- * thread must not take it over, because that thread may be the event loop, whose writes
- * overtake those of other threads. This class is thread-safe.
+ * A command that arrives while another is being sent is left to an executor. So is a
+ * command from an event loop, whose writes would overtake those of other threads. This
+ * class is thread-safe.
  */
 final class SerialSender {
 
@@ -42,7 +44,9 @@ final class SerialSender {
 			}
 			this.virtualThreadSeen = true;
 		}
-		if (!this.pending.compareAndSet(0, 1)) {
+		boolean onEventLoop = Thread.currentThread() instanceof FastThreadLocalThread;
+		// A command is queued before it is counted.
+		if (onEventLoop || !this.queue.isEmpty() || !this.pending.compareAndSet(0, 1)) {
 			return CompletableFuture.completedFuture(command).thenComposeAsync(Supplier::get, this::enqueue);
 		}
 		try {

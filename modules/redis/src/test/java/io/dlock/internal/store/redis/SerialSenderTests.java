@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 import io.dlock.testing.ThreadPerTask;
+import io.netty.util.concurrent.FastThreadLocalThread;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -47,6 +48,18 @@ class SerialSenderTests {
 		this.tasks.forEach(Runnable::run);
 		assertThat(this.sent).containsExactly("first", "second", "third", "fourth");
 		assertThat(this.sender.send(() -> record("fifth"))).isDone();
+	}
+
+	@Test
+	void eventLoopLeavesItsCommandToExecutor() throws InterruptedException {
+		sendOnVirtualThread();
+		Thread eventLoop = new FastThreadLocalThread(
+				() -> assertThat(this.sender.send(() -> record("first"))).isNotDone());
+		eventLoop.start();
+		eventLoop.join();
+		assertThat(this.sent).isEmpty();
+		this.tasks.forEach(Runnable::run);
+		assertThat(this.sent).containsExactly("first");
 	}
 
 	@Test
