@@ -165,7 +165,7 @@ class MasterSwitchTests extends RedisTestSupport {
 
 	@Test
 	void renewalsSendTheirScriptToNewMasterOnce() {
-		StoreClient client = connect("a");
+		StoreClient client = StoreClient.start("a", sentinelStore(TEN_SECONDS));
 		RenewRequest held = client.renewal(KEY, 1, client.acquire(KEY, 1, LONG_TTL), LONG_TTL);
 		client.renew(held);
 		announceFailover(0, 1, 2);
@@ -189,7 +189,7 @@ class MasterSwitchTests extends RedisTestSupport {
 				redis.call('MSET', 'dlock:{lock1}', 'a:1 1', 'dlock:{lock2}', 'a:0 1', 'dlock:{group1}:members', '')
 				redis.call('HSET', 'dlock:{corrupt}', 'a', 'b')
 				return redis.call('ZADD', 'dlock:{group2}:members', 9e12, 'a:2')""", "0");
-		StoreClient client = connect("a");
+		StoreClient client = StoreClient.start("a", sentinelStore(TEN_SECONDS));
 		try (CommandRecorder recorder = this.promoted.record()) {
 			announceFailover(0, 1, 2);
 			await().untilAsserted(() -> assertThat(client.listener().notifications())
