@@ -12,10 +12,13 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
@@ -41,10 +44,12 @@ import com.tngtech.archunit.lang.syntax.ArchRuleDefinition;
 import com.tngtech.archunit.library.dependencies.SlicesRuleDefinition;
 import io.dlock.internal.core.Timer;
 import io.dlock.internal.sql.SchemaScript;
+import io.dlock.internal.store.Blocking;
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore;
 import io.dlock.testing.ProjectFiles;
+import io.lettuce.core.RedisFuture;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
@@ -411,6 +416,30 @@ class ArchitectureTests {
 						&& Set.of("boundedElastic", "parallel").contains(name));
 	}
 
+	/** A future's own methods can run other tasks on the waiting thread. */
+	@Test
+	void onlyBlockingWaitsForFutures() {
+		ArchRuleDefinition.noClasses()
+			.that()
+			.doNotBelongToAnyOf(Blocking.class)
+			.should()
+			.accessTargetWhere(
+					DescribedPredicate.describe("the target waits for a future", ArchitectureTests::waitsForFuture))
+			.check(this.classes);
+	}
+
+	@Test
+	void allWaitsForFuturesAreDetected() {
+		assertThat(new ClassFileImporter().importClass(DirectWaits.class).getAccessesFromSelf())
+			.filteredOn(ArchitectureTests::waitsForFuture)
+			.extracting(JavaAccess::getName)
+			.containsExactlyInAnyOrder("join", "get", "get", "await");
+	}
+
+	private static boolean waitsForFuture(JavaAccess<?> access) {
+		return access.getTargetOwner().isAssignableTo(Future.class) && access.getName().matches("get|join|await.*");
+	}
+
 	private static boolean hasParameter(JavaAccess<?> access, Class<?> parameterType) {
 		return access.getTarget() instanceof CodeUnitAccessTarget called
 				&& called.getRawParameterTypes().stream().anyMatch((type) -> type.isEquivalentTo(parameterType));
@@ -433,7 +462,9 @@ class ArchitectureTests {
 		boolean manageable = Stream
 			.of(Lifecycle.class, DisposableBean.class, BeanFactory.class, SingletonBeanRegistry.class, DataSource.class)
 			.anyMatch(owner::isAssignableTo);
-		return manageable && !owner.getPackageName().startsWith("io.dlock")
+		boolean callsOverriddenMethod = access.getOriginOwner().getAllRawSuperclasses().contains(owner)
+				&& access.getOrigin().getName().equals(access.getName());
+		return manageable && !callsOverriddenMethod && !owner.getPackageName().startsWith("io.dlock")
 				&& access.getName().matches("start|stop|pause|restart|refresh|close|shutdown|destroy.*");
 	}
 
@@ -549,6 +580,15 @@ class ArchitectureTests {
 			}
 		}
 		return text.toString();
+	}
+
+	interface DirectWaits {
+
+		static List<Callable<?>> of(CompletableFuture<?> future, RedisFuture<?> command) {
+			return List.of(future::join, () -> future.get(1, TimeUnit.SECONDS), command::get,
+					() -> command.await(1, TimeUnit.SECONDS), future::isDone);
+		}
+
 	}
 
 	interface LeakyApi extends Supplier<LockStore> {

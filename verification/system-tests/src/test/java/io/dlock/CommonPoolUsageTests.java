@@ -29,8 +29,9 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 class CommonPoolUsageTests {
 
-	/** These tests block the whole pool deliberately, whatever its size. */
-	private static final Set<String> EXEMPT = Set.of("ApplicationFaultTests.java", "BlockedThreadsTests.java");
+	/** These classes block the whole pool deliberately, whatever its size. */
+	private static final Set<String> EXEMPT = Set.of("ApplicationFaultTests.java", "BlockedThreadsTests.java",
+			"ForkJoinPools.java");
 
 	/** The number of arguments of each method when it is given an executor. */
 	private static final Map<String, Integer> ARGUMENTS_WITH_EXECUTOR = Stream.of(CompletableFuture.class.getMethods())

@@ -8,13 +8,16 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 
+import io.dlock.internal.store.Blocking;
+import io.dlock.internal.store.StoreTimer;
+
 import org.springframework.util.StringUtils;
+import org.springframework.util.concurrent.FutureUtils;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
@@ -73,12 +76,10 @@ public final class HostName {
 
 	/** A lookup cannot be interrupted, so a slow one continues in the background. */
 	private static String callWithTimeout(Callable<String> lookup) {
-		FutureTask<String> task = new FutureTask<>(lookup);
-		Thread thread = new Thread(task, "dlock-host-name");
-		thread.setDaemon(true);
-		thread.start();
+		CompletableFuture<String> result = FutureUtils.callAsync(lookup,
+				(task) -> StoreTimer.newThread("dlock-host-name", task).start());
 		try {
-			return task.get(LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+			return Blocking.get(result, LOOKUP_TIMEOUT);
 		}
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();

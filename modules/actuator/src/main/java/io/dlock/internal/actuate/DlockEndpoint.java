@@ -13,6 +13,7 @@ import io.dlock.internal.job.history.ExecutionRecord.State;
 import io.dlock.internal.job.history.JobCancellation;
 import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.internal.job.operations.JobReport;
+import io.dlock.internal.store.Blocking;
 import io.dlock.internal.store.LockStore.LockListing;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.worker.WorkerSupervisor;
@@ -86,7 +87,7 @@ public class DlockEndpoint {
 	 */
 	public LocksDescriptor locks(@Nullable Integer limit) {
 		int effectiveLimit = (limit != null) ? Math.min(limit, MAX_LOCKS) : MAX_LOCKS;
-		return LocksDescriptor.of(this.registry.get().listLocks(effectiveLimit).toCompletableFuture().join());
+		return LocksDescriptor.of(Blocking.join(this.registry.get().listLocks(effectiveLimit).toCompletableFuture()));
 	}
 
 	/**

@@ -12,6 +12,7 @@ import io.dlock.LeaseGroup;
 import io.dlock.LockException;
 import io.dlock.LockedCallable;
 import io.dlock.LossReason;
+import io.dlock.internal.store.Blocking;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -123,7 +124,7 @@ public record DefaultLeaseGroup(List<Lease> leases) implements LeaseGroup, Admis
 		}
 		CompletableFuture<Void> remaining = release(this.leases.subList(1, this.leases.size()));
 		this.leases.get(0).close();
-		remaining.join();
+		Blocking.join(remaining);
 	}
 
 	@Override

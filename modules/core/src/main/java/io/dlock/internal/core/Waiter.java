@@ -19,6 +19,7 @@ import io.dlock.LockRegistryClosedException;
 import io.dlock.LockTimeoutException;
 import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockListeningEvent;
+import io.dlock.internal.store.Blocking;
 import io.dlock.internal.store.CommandNotSentException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -268,8 +269,8 @@ final class Waiter {
 		boolean interrupted = false;
 		enforceResponseTimeout();
 		try {
-			onWaitStarted(interruptible ? this.waitStarted.get() : this.waitStarted.join());
-			Outcome unused = interruptible ? this.result.get() : this.result.join();
+			onWaitStarted(interruptible ? Blocking.get(this.waitStarted) : Blocking.join(this.waitStarted));
+			Outcome unused = interruptible ? Blocking.get(this.result) : Blocking.join(this.result);
 		}
 		catch (InterruptedException ex) {
 			interrupted = true;
@@ -278,7 +279,7 @@ final class Waiter {
 		catch (ExecutionException impossible) {
 			throw new IllegalStateException(impossible);
 		}
-		Outcome outcome = this.result.join();
+		Outcome outcome = Blocking.join(this.result);
 		LockException exception = reportFailure(outcome);
 		if (outcome.reason == FailureReason.INTERRUPTED) {
 			throw new InterruptedException();

@@ -19,6 +19,7 @@ import io.dlock.internal.aop.LockedMethodValidator;
 import io.dlock.internal.aop.TargetBean;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.history.ExecutionRecord;
+import io.dlock.internal.store.Blocking;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -206,7 +207,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 			.stream()
 			.map((worker) -> describeAsync(worker, registry))
 			.toList();
-		return reports.stream().map(CompletableFuture::join).toList();
+		return reports.stream().map(Blocking::join).toList();
 	}
 
 	private static CompletableFuture<WorkerReport> describeAsync(Worker worker, InternalRegistry registry) {

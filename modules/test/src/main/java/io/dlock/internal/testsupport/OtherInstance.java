@@ -5,6 +5,7 @@ import java.time.Duration;
 import io.dlock.LockHolder;
 import io.dlock.LockOptions;
 import io.dlock.internal.store.AcquireResult;
+import io.dlock.internal.store.Blocking;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.LockStore.AcquireRequest;
@@ -39,17 +40,16 @@ final class OtherInstance {
 	}
 
 	private AcquireResult sendAcquire(String key, @Nullable Duration waited) {
-		return this.store.acquire(new AcquireRequest(grantId(key), LockOptions.MAX_TTL, 0, waited, null))
-			.toCompletableFuture()
-			.join();
+		AcquireRequest request = new AcquireRequest(grantId(key), LockOptions.MAX_TTL, 0, waited, null);
+		return Blocking.join(this.store.acquire(request).toCompletableFuture());
 	}
 
 	void release(String key) {
-		this.store.release(new ReleaseRequest(grantId(key), Duration.ZERO, null)).toCompletableFuture().join();
+		Blocking.join(this.store.release(new ReleaseRequest(grantId(key), Duration.ZERO, null)).toCompletableFuture());
 	}
 
 	boolean holds(String key) {
-		LockHolder holder = this.store.describe(key).toCompletableFuture().join().holder();
+		LockHolder holder = Blocking.join(this.store.describe(key).toCompletableFuture()).holder();
 		return holder != null && holder.instanceId().equals(ID);
 	}
 

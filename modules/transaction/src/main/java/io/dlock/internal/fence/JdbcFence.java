@@ -21,6 +21,7 @@ import io.dlock.internal.sql.Dialect;
 import io.dlock.internal.sql.RowId;
 import io.dlock.internal.sql.SchemaScript;
 import io.dlock.internal.sql.SqlErrors;
+import io.dlock.internal.store.Blocking;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -157,7 +158,7 @@ public final class JdbcFence {
 			}
 		}
 		try {
-			reads.forEach((lease, read) -> recordBaseline(lease, state(lease, STORE_DATABASE), read.join()));
+			reads.forEach((lease, read) -> recordBaseline(lease, state(lease, STORE_DATABASE), Blocking.join(read)));
 			return true;
 		}
 		catch (CompletionException ex) {

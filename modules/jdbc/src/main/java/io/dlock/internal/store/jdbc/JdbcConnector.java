@@ -10,6 +10,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 import io.dlock.internal.sql.SqlErrors;
+import io.dlock.internal.store.Blocking;
 import io.dlock.internal.store.StoreTimer;
 
 /**
@@ -145,7 +146,7 @@ final class JdbcConnector {
 		attempt.completeExceptionally(new LoginTimeoutException(
 				"Login to %s timed out after %s ms".formatted(this.settings.dataSource(), timeout.toMillis())));
 		try {
-			return attempt.join();
+			return Blocking.join(attempt);
 		}
 		catch (CompletionException ex) {
 			if (ex.getCause() instanceof SQLException cause) {

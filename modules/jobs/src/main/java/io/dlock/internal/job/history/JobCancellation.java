@@ -7,6 +7,7 @@ import java.util.Map;
 import io.dlock.LockHolder;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.definition.JobDefinition;
+import io.dlock.internal.store.Blocking;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.Metadata;
@@ -47,7 +48,7 @@ public final class JobCancellation {
 			if (ofFailed == null) {
 				return cancelled;
 			}
-			registry.writeMetadata(key, ofFailed).join();
+			Blocking.join(registry.writeMetadata(key, ofFailed));
 			cancelled = true;
 		}
 		throw new IllegalStateException(

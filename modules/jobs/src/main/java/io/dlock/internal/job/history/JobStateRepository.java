@@ -16,6 +16,7 @@ import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.definition.JobDefinition;
 import io.dlock.internal.job.history.ExecutionRecord.State;
 import io.dlock.internal.job.scheduling.JobTask;
+import io.dlock.internal.store.Blocking;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.Metadata;
 import org.slf4j.Logger;
@@ -232,7 +233,7 @@ public final class JobStateRepository {
 			// The time is also the token, so it must increase even if the clock has not.
 			Instant earliest = current.changedAt().plusMillis(1);
 			JobPause changed = new JobPause(paused, state.now().isAfter(earliest) ? state.now() : earliest, user);
-			registry().writeMetadata(key, JobMetadata.pause(job, changed)).join();
+			Blocking.join(registry().writeMetadata(key, JobMetadata.pause(job, changed)));
 			this.pauses.merge(job.id(), changed, JobPause::latest);
 		}
 		invalidatePendingClaims(job, key);
@@ -250,7 +251,8 @@ public final class JobStateRepository {
 			// Tokens follow the store's clock, so this also exceeds any lost token.
 			long nowMicros = ChronoUnit.MICROS.between(Instant.EPOCH, state.now());
 			long token = Math.max(history.writerToken() + 1, nowMicros);
-			registry().writeMetadata(key, JobMetadata.history(job, new JobHistory(token, history.executions()))).join();
+			JobHistory raised = new JobHistory(token, history.executions());
+			Blocking.join(registry().writeMetadata(key, JobMetadata.history(job, raised)));
 		}
 	}
 

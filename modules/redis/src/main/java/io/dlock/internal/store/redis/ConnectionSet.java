@@ -13,6 +13,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
+import io.dlock.internal.store.Blocking;
 import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore.LockStatus;
@@ -323,7 +324,7 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	/** Blocks until a result is available, and fails early if this set is abandoned. */
 	final void await(CompletableFuture<?> result) {
-		CompletableFuture.anyOf(result, this.loss).join();
+		Blocking.join(CompletableFuture.anyOf(result, this.loss));
 		if (isLost()) {
 			throw new CompletionException(awaitLoss());
 		}
@@ -331,7 +332,7 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	/** Blocks until this set is abandoned, and returns the reason. */
 	final Throwable awaitLoss() {
-		return this.loss.join();
+		return Blocking.join(this.loss);
 	}
 
 	@Override
@@ -346,7 +347,8 @@ abstract class ConnectionSet implements AutoCloseable {
 			.concat(Stream.of(this.subscription.closeAsync()),
 					this.connections.stream().map(StatefulConnection::closeAsync))
 			.toArray(CompletableFuture[]::new);
-		this.timer.withTimeout(CompletableFuture.allOf(closing), CLOSE_TIMEOUT).exceptionally((ignored) -> null).join();
+		CompletableFuture<Void> closed = this.timer.withTimeout(CompletableFuture.allOf(closing), CLOSE_TIMEOUT);
+		Blocking.join(closed.exceptionally((ignored) -> null));
 		this.pendingResults.forEach((result) -> result.completeExceptionally(awaitLoss()));
 	}
 

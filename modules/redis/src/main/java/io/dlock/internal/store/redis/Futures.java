@@ -4,6 +4,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
+import io.dlock.internal.store.Blocking;
+
 /**
  * Combines the results of commands that run in parallel.
  */
@@ -16,7 +18,7 @@ final class Futures {
 	static <T> CompletableFuture<List<T>> allAsList(Stream<CompletableFuture<T>> commands) {
 		List<CompletableFuture<T>> futures = commands.toList();
 		return CompletableFuture.allOf(futures.toArray(CompletableFuture[]::new))
-			.thenApply((ignored) -> futures.stream().map(CompletableFuture::join).toList());
+			.thenApply((ignored) -> futures.stream().map(Blocking::join).toList());
 	}
 
 }

@@ -8,6 +8,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Function;
 
+import io.dlock.internal.store.Blocking;
 import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisURI;
@@ -49,9 +50,9 @@ record SentinelMaster(MasterConfiguration configuration, RedisURI uri, Completab
 
 	private <C> C await(CompletableFuture<C> connection) {
 		try {
-			CompletableFuture.anyOf(connection, this.replaced).get();
+			Blocking.get(CompletableFuture.anyOf(connection, this.replaced));
 			if (connection.isDone()) {
-				return connection.get();
+				return Blocking.get(connection);
 			}
 		}
 		catch (ExecutionException ex) {

@@ -8,6 +8,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
+import io.dlock.internal.store.Blocking;
 import io.dlock.internal.store.redis.client.RedisErrors;
 import io.lettuce.core.RedisChannelHandler;
 import io.lettuce.core.RedisConnectionException;
@@ -145,7 +146,7 @@ final class Subscription {
 	private @Nullable String publish(String channel, String lockKey) {
 		CompletableFuture<List<Object>> reply = this.owner.run(LockScript.PUBLISH, new String[] { lockKey }, channel);
 		this.owner.await(reply);
-		Object result = reply.join().get(0);
+		Object result = Blocking.join(reply).get(0);
 		if (result instanceof String error) {
 			return RedisErrors.rejection(error).getMessage();
 		}

@@ -1,5 +1,10 @@
 package io.dlock.internal.store.redis.client;
 
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ForkJoinTask;
+
+import io.dlock.internal.store.Blocking;
+import io.dlock.internal.store.StoreTimer;
 import io.lettuce.core.AbstractRedisClient;
 
 import org.springframework.context.ConfigurableApplicationContext;
@@ -40,6 +45,17 @@ public final class DedicatedConnectionFactory extends LettuceConnectionFactory {
 			}
 
 		}.client();
+	}
+
+	/** Lettuce waits for a future here, which would run the tasks of a pool's worker. */
+	@Override
+	public void stop() {
+		if (!ForkJoinTask.inForkJoinPool()) {
+			super.stop();
+			return;
+		}
+		Blocking
+			.join(CompletableFuture.runAsync(super::stop, (task) -> StoreTimer.newThread("dlock-stop", task).start()));
 	}
 
 	@Override

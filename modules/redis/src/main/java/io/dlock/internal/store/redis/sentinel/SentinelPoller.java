@@ -6,14 +6,15 @@ import java.util.Map;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
 
+import io.dlock.internal.store.Blocking;
 import io.dlock.internal.store.StoreTimer;
 import io.dlock.internal.store.redis.client.RedisErrors;
 import io.lettuce.core.RedisClient;
@@ -85,7 +86,7 @@ final class SentinelPoller {
 	private volatile boolean stopped;
 
 	/** Completes when the connection that was given up last has been closed. */
-	private volatile Future<Void> closed = CompletableFuture.completedFuture(null);
+	private volatile CompletableFuture<Void> closed = CompletableFuture.completedFuture(null);
 
 	SentinelPoller(Supplier<RedisClient> client, RedisURI sentinel, Duration commandTimeout, String masterName,
 			ObjLongConsumer<MasterConfiguration> onReport, Consumer<Throwable> onFailure,
@@ -121,7 +122,7 @@ final class SentinelPoller {
 		long deadline = System.nanoTime() + timeout.toNanos();
 		TimeUnit.NANOSECONDS.timedJoin(this.thread, timeout.toNanos());
 		try {
-			this.closed.get(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
+			Blocking.get(this.closed, Duration.ofNanos(deadline - System.nanoTime()));
 		}
 		catch (ExecutionException | TimeoutException ex) {
 			// The connection never opened, or is left to the shutdown of the client.
@@ -239,9 +240,10 @@ final class SentinelPoller {
 		}
 	}
 
-	private static <T> T await(Future<T> result, Duration timeout) throws ExecutionException, InterruptedException {
+	private static <T> T await(CompletionStage<T> result, Duration timeout)
+			throws ExecutionException, InterruptedException {
 		try {
-			return result.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+			return Blocking.get(result.toCompletableFuture(), timeout);
 		}
 		catch (TimeoutException ex) {
 			throw new RedisConnectionException("timed out after " + timeout.toMillis() + " ms");
