@@ -87,6 +87,10 @@ final class ActiveLocks implements LockStateMachine.Owner {
 
 	/** Adds a waiter to its queue or state machine, and returns the waiter. */
 	Waiter enqueue(Waiter waiter) {
+		return waiter.callOrAbandon(() -> add(waiter));
+	}
+
+	private Waiter add(Waiter waiter) {
 		if (!isRunning()) {
 			this.requestedDuringShutdown.set(true);
 		}

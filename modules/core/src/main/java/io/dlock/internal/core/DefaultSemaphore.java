@@ -123,13 +123,16 @@ public final class DefaultSemaphore implements DistributedSemaphore {
 		}
 		assertNotLocked(this.threadLeases.findHeld(key()));
 		ActiveLocks locks = this.session.get();
-		HeldLease lease = locks.enqueue(this.definition, timeoutNanos).await(interruptible);
+		Waiter waiter = locks.enqueue(this.definition, timeoutNanos);
+		HeldLease lease = waiter.await(interruptible);
 		if (lease == null) {
 			return null;
 		}
-		DefaultPermit permit = locks.permits().open(new LeaseHandle(lease).ownedByCurrentThread());
-		lease.publishAcquired();
-		return permit;
+		return waiter.callOrAbandon(() -> {
+			DefaultPermit permit = locks.permits().open(new LeaseHandle(lease).ownedByCurrentThread());
+			lease.publishAcquired();
+			return permit;
+		});
 	}
 
 	private <T> CompletableFuture<T> awaitPermitAsync(long timeoutNanos, Function<@Nullable DefaultPermit, T> mapper) {

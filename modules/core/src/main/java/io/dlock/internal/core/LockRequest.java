@@ -52,7 +52,7 @@ public record LockRequest(List<DistributedLock> locks, Duration timeout) impleme
 					return new DefaultLeaseGroup(leases);
 				}
 			}
-			catch (InterruptedException | RuntimeException | Error ex) {
+			catch (Throwable ex) {
 				new DefaultLeaseGroup(leases).close();
 				throw ex;
 			}

@@ -493,8 +493,8 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 			}
 			return;
 		}
-		this.waiters.remove(next);
 		this.lease = next.createLease(this, grant);
+		this.waiters.remove(next); // Only now, so that an error above fails the waiter.
 		next.finish(Waiter.Outcome.acquired(this.lease));
 		this.leaseRenewer.scheduleCheck(grant.nextCheckAt());
 	}

@@ -17,6 +17,7 @@ import io.dlock.LockException;
 import io.dlock.LockKind;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.LockTimeoutException;
+import io.dlock.LockedCallable;
 import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockListeningEvent;
 import io.dlock.internal.store.Blocking;
@@ -266,6 +267,10 @@ final class Waiter {
 	 * @return the lease, or {@code null} if the lock is held by someone else
 	 */
 	@Nullable HeldLease await(boolean interruptible) throws InterruptedException {
+		return callOrAbandon(() -> awaitOutcome(interruptible)).lease;
+	}
+
+	private Outcome awaitOutcome(boolean interruptible) throws InterruptedException {
 		boolean interrupted = false;
 		enforceResponseTimeout();
 		try {
@@ -290,7 +295,7 @@ final class Waiter {
 		if (exception != null) {
 			throw exception;
 		}
-		return outcome.lease;
+		return outcome;
 	}
 
 	/**
@@ -299,15 +304,16 @@ final class Waiter {
 	 * @param mapper converts the lease, or {@code null}, to the value of the future
 	 */
 	<T> CompletableFuture<T> awaitAsync(Function<@Nullable HeldLease, T> mapper) {
-		enforceResponseTimeout();
 		// This waiter completes during a transition, so its dependent stages are deferred
 		// until the state is unlocked.
 		Executor executor = (task) -> requireQueue().defer(() -> this.events.completions().execute(task));
 		CompletableFuture<T> future = new CompletableFuture<>();
+		runOrFail(future, this::enforceResponseTimeout);
 		CompletableFuture<?> unused = this.waitStarted
 			.thenCompose((event) -> (event == null) ? CompletableFuture.completedFuture(null)
-					: CompletableFuture.runAsync(() -> onWaitStarted(event), executor))
-			.thenAcceptBothAsync(this.result, (started, outcome) -> deliver(outcome, future, mapper), executor);
+					: CompletableFuture.runAsync(() -> runOrFail(future, () -> onWaitStarted(event)), executor))
+			.thenAcceptBothAsync(this.result,
+					(started, outcome) -> runOrFail(future, () -> deliver(outcome, future, mapper)), executor);
 		unused = future.whenComplete((value, failure) -> withdraw(FailureReason.INTERRUPTED));
 		return future;
 	}
@@ -321,11 +327,40 @@ final class Waiter {
 			future.complete(mapper.apply(null));
 		}
 		else {
-			T value = mapper.apply(outcome.lease);
+			T value = callOrAbandon(() -> mapper.apply(outcome.lease));
 			outcome.lease.publishAcquired();
 			if (!future.complete(value)) {
 				outcome.lease.release();
 			}
+		}
+	}
+
+	/** Fails the future if a step throws, which ends the wait like a cancellation. */
+	private static void runOrFail(CompletableFuture<?> future, Runnable step) {
+		try {
+			step.run();
+		}
+		catch (Throwable ex) {
+			future.completeExceptionally(ex);
+		}
+	}
+
+	/**
+	 * Runs a step that precedes the delivery of the lease. If it throws, the caller is
+	 * gone, so this waiter is withdrawn, and a lease that wins that race is released.
+	 */
+	<T, E extends Throwable> T callOrAbandon(LockedCallable<T, E> step) throws E {
+		try {
+			return step.call();
+		}
+		catch (Throwable ex) {
+			CompletableFuture<Void> unused = this.result.thenAccept((outcome) -> {
+				if (outcome.lease != null) {
+					requireQueue().defer(outcome.lease::releaseUndelivered);
+				}
+			});
+			withdraw(FailureReason.INTERRUPTED);
+			throw ex;
 		}
 	}
 
