@@ -88,7 +88,7 @@ class ArchitectureTests {
 			"io.dlock.annotation", Set.of("org.springframework.core.annotation.."), //
 			"io.dlock.context", Set.of("io.dlock", "io.dlock.internal.core"), //
 			"io.dlock.event", Set.of("io.dlock", "org.springframework.context.."), //
-			"io.dlock.internal.store", Set.of("io.dlock"), //
+			"io.dlock.internal.store", Set.of("io.dlock", "org.slf4j.."), //
 			"io.dlock.internal.store.memory", Set.of("io.dlock", "io.dlock.internal.store"), //
 			"io.dlock.internal.core", Set.of("io.dlock", "io.dlock.event", "io.dlock.internal.store", "org.slf4j.."));
 

@@ -34,7 +34,7 @@ final class TimerThread implements Timer {
 
 	@Override
 	public Task schedule(long delayNanos, Runnable task) {
-		Runnable cancellation = this.scheduler.schedule(delayNanos, () -> runAndLogFailure(task));
+		Runnable cancellation = this.scheduler.schedule(delayNanos, task);
 		return (cancellation != null) ? cancellation::run : () -> {
 		};
 	}

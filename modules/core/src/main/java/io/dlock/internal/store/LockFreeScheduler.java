@@ -11,6 +11,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs delayed tasks on one thread, in the order of their deadlines. This class is
@@ -24,6 +26,8 @@ public final class LockFreeScheduler {
 
 	/** Longer delays are capped so that deadlines cannot overflow. */
 	private static final long MAX_DELAY_NANOS = Long.MAX_VALUE / 2;
+
+	private static final Logger logger = LoggerFactory.getLogger(LockFreeScheduler.class);
 
 	/** The interval at which cancelled tasks are removed. */
 	private final long purgeIntervalNanos;
@@ -63,7 +67,7 @@ public final class LockFreeScheduler {
 	}
 
 	/**
-	 * Schedules an action, which must not block and must report its own failures.
+	 * Schedules an action, which must not block. If it throws, the failure is logged.
 	 * @return a callback that cancels the action, or {@code null} after a shutdown
 	 */
 	public @Nullable Runnable schedule(long delayNanos, Runnable action) {
@@ -109,11 +113,20 @@ public final class LockFreeScheduler {
 				runOrAwaitFirstTask();
 			}
 			catch (Throwable ex) {
-				// The thread must survive even an OutOfMemoryError.
+				logFailure(ex);
 			}
 		}
 		this.inbox.clear();
 		this.sorted.clear();
+	}
+
+	private static void logFailure(Throwable failure) {
+		try {
+			logger.error("A dlock timer task failed unexpectedly. Please report this as a bug", failure);
+		}
+		catch (Throwable ex) {
+			// After an OutOfMemoryError, logging can fail too. The thread must survive.
+		}
 	}
 
 	private void sortNewTasks() {

@@ -5,11 +5,17 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
 import io.dlock.testing.ThreadPerTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -20,6 +26,8 @@ import static org.awaitility.Awaitility.await;
 class LockFreeSchedulerTests {
 
 	private static final long MOMENT = Duration.ofMillis(20).toNanos();
+
+	private final Logger logger = (Logger) LoggerFactory.getLogger(LockFreeScheduler.class);
 
 	private Thread thread;
 
@@ -33,6 +41,7 @@ class LockFreeSchedulerTests {
 
 	@AfterEach
 	void shutDown() throws InterruptedException {
+		this.logger.detachAndStopAllAppenders();
 		this.scheduler.shutdownNow();
 		this.thread.join();
 	}
@@ -63,6 +72,30 @@ class LockFreeSchedulerTests {
 	}
 
 	@Test
+	void failureOfTaskIsLogged() throws InterruptedException {
+		List<ILoggingEvent> events = new CopyOnWriteArrayList<>();
+		onLogEvent(events::add);
+		scheduleFailingTask();
+		finishTasks();
+		assertThat(events).singleElement().satisfies((event) -> {
+			assertThat(event.getLevel()).isEqualTo(Level.ERROR);
+			assertThat(event.getThrowableProxy().getMessage()).isEqualTo("simulated");
+		});
+	}
+
+	@Test
+	void threadSurvivesFailureOfLogging() throws InterruptedException {
+		onLogEvent((event) -> {
+			this.ran.add("appender");
+			throw new OutOfMemoryError();
+		});
+		scheduleFailingTask();
+		schedule(0, "next");
+		finishTasks();
+		assertThat(this.ran).containsExactly("appender", "next");
+	}
+
+	@Test
 	void taskThatArrivesWhileThreadParksIsNotMissed() {
 		for (int i = 0; i < 2000; i++) {
 			CompletableFuture<Void> done = new CompletableFuture<>();
@@ -87,6 +120,30 @@ class LockFreeSchedulerTests {
 		assertThat(schedule(Long.MAX_VALUE, "rejected")).isNull();
 		await().until(() -> this.ran.contains("scheduled"));
 		cancellation.run();
+		this.thread.join();
+	}
+
+	private void onLogEvent(Consumer<ILoggingEvent> action) {
+		AppenderBase<ILoggingEvent> appender = new AppenderBase<>() {
+
+			@Override
+			protected void append(ILoggingEvent event) {
+				action.accept(event);
+			}
+
+		};
+		appender.start();
+		this.logger.addAppender(appender);
+	}
+
+	private void scheduleFailingTask() {
+		this.scheduler.schedule(0, () -> {
+			throw new IllegalStateException("simulated");
+		});
+	}
+
+	private void finishTasks() throws InterruptedException {
+		this.scheduler.shutdown();
 		this.thread.join();
 	}
 
