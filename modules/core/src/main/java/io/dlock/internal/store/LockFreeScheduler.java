@@ -9,6 +9,7 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongSupplier;
 
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -44,7 +45,9 @@ public final class LockFreeScheduler {
 
 	private final AtomicLong sequence = new AtomicLong();
 
-	private final long startNanos = System.nanoTime();
+	private final LongSupplier nanoClock;
+
+	private final long startNanos;
 
 	private final Thread thread;
 
@@ -57,11 +60,13 @@ public final class LockFreeScheduler {
 
 	/** Starts the thread now, so that no task depends on the creation of a thread. */
 	public LockFreeScheduler(ThreadFactory threadFactory) {
-		this(threadFactory, Duration.ofSeconds(1));
+		this(threadFactory, Duration.ofSeconds(1), System::nanoTime);
 	}
 
-	LockFreeScheduler(ThreadFactory threadFactory, Duration purgeInterval) {
+	LockFreeScheduler(ThreadFactory threadFactory, Duration purgeInterval, LongSupplier nanoClock) {
 		this.purgeIntervalNanos = purgeInterval.toNanos();
+		this.nanoClock = nanoClock;
+		this.startNanos = nanoClock.getAsLong();
 		this.thread = threadFactory.newThread(this::run);
 		this.thread.start();
 	}
@@ -161,7 +166,7 @@ public final class LockFreeScheduler {
 	}
 
 	private long elapsedNanos() {
-		return System.nanoTime() - this.startNanos;
+		return this.nanoClock.getAsLong() - this.startNanos;
 	}
 
 	private record Task(long dueAt, long sequence, AtomicReference<@Nullable Runnable> action) {

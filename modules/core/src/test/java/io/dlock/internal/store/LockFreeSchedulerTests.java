@@ -2,9 +2,11 @@ package io.dlock.internal.store;
 
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
@@ -17,6 +19,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
+import org.springframework.test.util.ReflectionTestUtils;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -27,15 +31,23 @@ class LockFreeSchedulerTests {
 
 	private static final long MOMENT = Duration.ofMillis(20).toNanos();
 
+	/** Long, because a purge would hide a missed wakeup. */
+	private static final Duration PURGE_INTERVAL = Duration.ofDays(1);
+
+	private final AtomicLong clockOffset = new AtomicLong();
+
+	/** Plays the other party of a race when the same thread next reads the clock. */
+	@SuppressWarnings("ThreadLocalUsage") // Each test has its own clock.
+	private final ThreadLocal<Runnable> onNextClockRead = new ThreadLocal<>();
+
 	private final Logger logger = (Logger) LoggerFactory.getLogger(LockFreeScheduler.class);
 
 	private Thread thread;
 
-	/** Purges rarely, because a purge would hide a missed wakeup. */
 	private final LockFreeScheduler scheduler = new LockFreeScheduler((task) -> {
 		this.thread = new Thread(task);
 		return this.thread;
-	}, Duration.ofDays(1));
+	}, PURGE_INTERVAL, this::nanoTime);
 
 	private final List<String> ran = new CopyOnWriteArrayList<>();
 
@@ -72,6 +84,14 @@ class LockFreeSchedulerTests {
 	}
 
 	@Test
+	void interruptIsCleared() {
+		CompletableFuture<Boolean> interrupted = new CompletableFuture<>();
+		this.scheduler.schedule(0, () -> Thread.currentThread().interrupt());
+		this.scheduler.schedule(0, () -> interrupted.complete(Thread.currentThread().isInterrupted()));
+		assertThat(interrupted.join()).isFalse();
+	}
+
+	@Test
 	void failureOfTaskIsLogged() throws InterruptedException {
 		List<ILoggingEvent> events = new CopyOnWriteArrayList<>();
 		onLogEvent(events::add);
@@ -105,6 +125,27 @@ class LockFreeSchedulerTests {
 	}
 
 	@Test
+	void taskThatArrivesBeforeWakeupTimeIsUpdatedIsNotMissed() {
+		awaitThreadState(Thread.State.TIMED_WAITING);
+		this.scheduler.schedule(0, () -> {
+			// Once the wakeup time has passed, a new task does not unpark the thread.
+			this.clockOffset.addAndGet(PURGE_INTERVAL.toNanos());
+			this.onNextClockRead.set(() -> schedule(0, "late"));
+		});
+		await().until(() -> this.ran.contains("late"));
+	}
+
+	@Test
+	void cancelledTaskBehindPendingOneIsPurged() {
+		schedule(Long.MAX_VALUE, "pending");
+		Runnable cancellation = schedule(Long.MAX_VALUE, "cancelled");
+		assertThat(countSortedTasks()).isEqualTo(2);
+		cancellation.run();
+		CompletableFuture.runAsync(() -> this.clockOffset.addAndGet(PURGE_INTERVAL.toNanos()), this::execute).join();
+		assertThat(countSortedTasks()).isOne();
+	}
+
+	@Test
 	void concurrentCallersNeverPark() {
 		schedule(Long.MAX_VALUE, "loads the classes").run();
 		assertThat(Stream.generate(() -> CompletableFuture.supplyAsync(this::countParks, ThreadPerTask.EXECUTOR))
@@ -121,6 +162,38 @@ class LockFreeSchedulerTests {
 		await().until(() -> this.ran.contains("scheduled"));
 		cancellation.run();
 		this.thread.join();
+	}
+
+	@Test
+	void taskThatArrivesWhileThreadEndsIsRejected() {
+		this.onNextClockRead.set(() -> {
+			this.scheduler.shutdown();
+			awaitThreadState(Thread.State.TERMINATED);
+		});
+		assertThat(schedule(0, "late")).isNull();
+	}
+
+	private long nanoTime() {
+		Runnable action = this.onNextClockRead.get();
+		if (action != null) {
+			this.onNextClockRead.remove();
+			action.run();
+		}
+		return System.nanoTime() + this.clockOffset.get();
+	}
+
+	private void awaitThreadState(Thread.State state) {
+		await().until(() -> this.thread.getState() == state);
+	}
+
+	/** Reads a private field, because a purge has no effect other than freeing memory. */
+	private int countSortedTasks() {
+		Collection<?> sorted = (Collection<?>) ReflectionTestUtils.getField(this.scheduler, "sorted");
+		return CompletableFuture.supplyAsync(sorted::size, this::execute).join();
+	}
+
+	private void execute(Runnable task) {
+		this.scheduler.schedule(0, task);
 	}
 
 	private void onLogEvent(Consumer<ILoggingEvent> action) {
