@@ -3,6 +3,9 @@ package io.dlock.internal.store.redis;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Semaphore;
 import java.util.function.Supplier;
 
 import io.dlock.testing.ThreadPerTask;
@@ -14,6 +17,7 @@ import org.springframework.core.task.VirtualThreadTaskExecutor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.awaitility.Awaitility.await;
 
 /**
  * Tests for {@link SerialSender}.
@@ -23,7 +27,7 @@ class SerialSenderTests {
 
 	private final List<Runnable> tasks = new ArrayList<>();
 
-	private final SerialSender sender = new SerialSender(this.tasks::add);
+	private SerialSender sender = new SerialSender(this.tasks::add);
 
 	private final List<String> sent = new ArrayList<>();
 
@@ -75,6 +79,33 @@ class SerialSenderTests {
 		assertThat(this.sender.send(() -> record("next"))).isCompletedWithValue("next");
 	}
 
+	@Test
+	void callerDoesNotOvertakeCommandThatIsQueuedButNotYetCounted() throws InterruptedException {
+		PausingQueue queue = new PausingQueue();
+		this.sender = new SerialSender(this.tasks::add, queue);
+		sendOnVirtualThread();
+		Thread eventLoop = new FastThreadLocalThread(
+				() -> assertThat(this.sender.send(() -> record("first"))).isNotDone());
+		eventLoop.start();
+		await().until(() -> !queue.isEmpty());
+		CompletableFuture<String> second = this.sender.send(() -> record("second"));
+		queue.resume.release();
+		eventLoop.join();
+		this.tasks.forEach(Runnable::run);
+		assertThat(this.sent).containsExactly("first", "second");
+		assertThat(second).isCompleted();
+	}
+
+	@Test
+	void queuedCommandIsSentByCallerWhenExecutorRejectsIt() throws InterruptedException {
+		this.sender = new SerialSender((task) -> {
+			throw new RejectedExecutionException();
+		});
+		sendOnVirtualThread();
+		assertThat(this.sender.send(() -> this.sender.send(() -> record("queued")))).isCompletedWithValue("queued");
+		assertThat(this.sender.send(() -> record("next"))).isCompletedWithValue("next");
+	}
+
 	private void sendOnVirtualThread() throws InterruptedException {
 		Runnable task = () -> this.sender.send(() -> CompletableFuture.completedFuture("")).join();
 		Thread thread = (Runtime.version().feature() >= 21)
@@ -87,6 +118,24 @@ class SerialSenderTests {
 	private CompletableFuture<String> record(String command) {
 		this.sent.add(command);
 		return CompletableFuture.completedFuture(command);
+	}
+
+	/** Pauses an event loop after it has added its command. */
+	private static final class PausingQueue extends ConcurrentLinkedQueue<Runnable> {
+
+		private static final long serialVersionUID = 1L;
+
+		private final Semaphore resume = new Semaphore(0);
+
+		@Override
+		public boolean add(Runnable command) {
+			super.add(command);
+			if (Thread.currentThread() instanceof FastThreadLocalThread) {
+				this.resume.acquireUninterruptibly();
+			}
+			return true;
+		}
+
 	}
 
 	private static final class FakeVirtualThread extends Thread {
