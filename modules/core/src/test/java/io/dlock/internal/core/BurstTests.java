@@ -53,6 +53,15 @@ class BurstTests {
 	}
 
 	@Test
+	void callerDoesNotOvertakeBacklogBeforeTimerHasSentIt() {
+		burst(this.fixture::acquire);
+		sent(Acquire.class).forEach((command) -> command.granted(100));
+		this.fixture.addWaiter("late");
+		assertThat(respondToAll()).last()
+			.isInstanceOfSatisfying(Acquire.class, (last) -> assertThat(last.id().key()).isEqualTo("late"));
+	}
+
+	@Test
 	void queriesAreLimited() {
 		List<CompletableFuture<String>> responses = new ArrayList<>();
 		burst((key) -> this.fixture.registry.session(key).sendWithRetry(key, (store) -> {
@@ -314,6 +323,17 @@ class BurstTests {
 		sent(Command.class).forEach(Command::failNotSent);
 		assertThat(releases).allMatch(CompletableFuture::isDone);
 		assertThat(acquisitions).allMatch(CompletableFuture::isCompletedExceptionally);
+	}
+
+	/** The timer thread may still be running a retry when the registry stops. */
+	@Test
+	void commandThatIsQueuedAfterCloseGetsItsTurnWithoutTimer() {
+		CommandQueue commands = new CommandQueue(new StoreClient(this.fixture.store, "me"),
+				this.fixture.registry.session("a").outageTracker(), this.time);
+		commands.close();
+		List<CommandQueue.Turn> turns = new ArrayList<>();
+		commands.submitRetry("a", CommandQueue.Kind.RELEASE, turns::add);
+		assertThat(turns).hasSize(1);
 	}
 
 	private static <T> List<T> burst(Function<String, T> call) {
