@@ -15,8 +15,9 @@ public final class DlockBlockHoundIntegration implements BlockHoundIntegration {
 	public void applyTo(BlockHound.Builder builder) {
 		builder.allowBlockingCallsInside("io.dlock.internal.core.DeferredActions", "lockState")
 			.allowBlockingCallsInside("io.dlock.internal.core.LeaseRenewer", "scheduleCheck")
-			// Starting a thread, and scheduling or cancelling a timeout.
+			// Starting a thread.
 			.allowBlockingCallsInside("java.util.concurrent.ThreadPoolExecutor", "addWorker")
+			// Scheduling or cancelling a timeout of TestLocks, or the retry of a job.
 			.allowBlockingCallsInside(DELAYED_WORK_QUEUE, "offer")
 			.allowBlockingCallsInside(DELAYED_WORK_QUEUE, "remove")
 			// Sending a command.
