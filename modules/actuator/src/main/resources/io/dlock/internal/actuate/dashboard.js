@@ -29,6 +29,7 @@ const state = {
 	unprotectedTasks: [],
 	workers: [],
 	scan: null, // the locks of all instances
+	searchedKey: '', // the search text of the last completed lookup
 	searchedLock: null, // the lock whose key equals the search text, which a truncated scan may miss
 	lastScanAt: 0,
 	forcedScans: 0,
@@ -393,7 +394,9 @@ function renderLocks() {
 	byId('more-locks').hidden = !truncated || state.lockLimit === MAX_LOCK_LIMIT;
 	byId('no-locks').hidden = visible.length > 0 || !state.scan;
 	const noneHeld = searchText() ? 'No matching lock is held.' : 'No locks are held.';
-	byId('no-locks').textContent = truncated ? 'The list is incomplete. Search for an exact key.' : noneHeld;
+	const searchResult = state.searchedKey === searchText() ? 'No exact match. Partial matches may be missing.' : 'Searching...';
+	const noneFound = searchText() ? searchResult : 'The list is incomplete. Search for an exact key.';
+	byId('no-locks').textContent = truncated ? noneFound : noneHeld;
 }
 
 function awaitedLockRow({ key, holder, position, waiterCount }) {
@@ -774,6 +777,7 @@ async function scanLocks() {
 	try {
 		state.scan = await request('GET', '/locks', { limit: key ? MAX_LOCK_LIMIT : state.lockLimit });
 		state.searchedLock = key ? await findLock(key) : null;
+		state.searchedKey = key;
 		state.refreshError = '';
 	}
 	catch (error) {

@@ -403,6 +403,22 @@ class DashboardBrowserTests {
 	}
 
 	@Test
+	void searchInIncompleteListReportsFreeKeyAfterLookup() {
+		open();
+		// Truncates each scan, and never responds to the lookup of the key "xy".
+		browser.executeScript("""
+				const original = window.fetch;
+				window.fetch = async (url, options) => url.includes('/locks?limit=')
+					? Response.json({ locks: [], truncated: true })
+					: url.includes('key=xy') ? new Promise(() => {}) : original(url, options);
+				""");
+		browser.findElement(By.id("search")).sendKeys("x");
+		await(() -> text("#no-locks").toString().contains("No exact match"));
+		browser.findElement(By.id("search")).sendKeys("y");
+		assertThat(text("#no-locks")).singleElement().asString().startsWith("Searching");
+	}
+
+	@Test
 	void keyParameterFiltersLocks() throws Exception {
 		open();
 		this.applications.start("other", this.redis).hold("imports");
