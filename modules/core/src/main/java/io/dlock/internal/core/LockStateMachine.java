@@ -702,6 +702,7 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 
 	private void markLost(HeldLease target, LossReason reason, String detail) {
 		if (target.markLost(reason, detail)) {
+			target.threadLeases().onLeaseLost();
 			defer(target::publishLost);
 		}
 	}

@@ -9,6 +9,7 @@ import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -37,6 +38,10 @@ final class ThreadLeases {
 	private static final int REQUIRED_STACK_FRAMES = 700;
 
 	private static final int MAX_DEADLOCK_CANDIDATES = 10;
+
+	private static final int MAX_EXPIRY_CHECKS = 10;
+
+	private final AtomicLong lossCount = new AtomicLong();
 
 	private final ThreadLocal<Holds> holds = ThreadLocal.withInitial(Holds::new);
 
@@ -273,6 +278,19 @@ final class ThreadLeases {
 	}
 
 	// Transactions
+
+	void onLeaseLost() {
+		this.lossCount.incrementAndGet();
+	}
+
+	/**
+	 * Returns how many leases this registry has lost. The thread's outermost leases are
+	 * checked first, because the timer may not have noticed their expiry after a pause.
+	 */
+	long lossCount() {
+		this.holds.get().all().limit(MAX_EXPIRY_CHECKS).forEach((hold) -> hold.lease().lossException());
+		return this.lossCount.get();
+	}
 
 	boolean isInTransaction() {
 		TransactionBinding binding = this.transactionBinding;

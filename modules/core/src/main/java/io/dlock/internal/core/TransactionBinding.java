@@ -2,6 +2,7 @@ package io.dlock.internal.core;
 
 import java.util.Collection;
 import java.util.List;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 import io.dlock.Lease;
@@ -17,8 +18,9 @@ public interface TransactionBinding {
 	 * Sets the source of the leases to check before each commit. Called before the first
 	 * lock is acquired.
 	 * @param threadLeases supplies the leases that the current thread has entered
+	 * @param lossCount supplies the number of leases that the registry has lost
 	 */
-	void setThreadLeases(Supplier<? extends Collection<TransactionalLease>> threadLeases);
+	void setThreadLeases(Supplier<? extends Collection<TransactionalLease>> threadLeases, LongSupplier lossCount);
 
 	/**
 	 * Returns whether the thread may hold transactional resources that others wait for.

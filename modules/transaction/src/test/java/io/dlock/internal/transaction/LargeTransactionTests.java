@@ -78,6 +78,21 @@ class LargeTransactionTests {
 	}
 
 	@Test
+	void unrelatedLossMakesOnlyOneSavepointInspectLeases() {
+		try (Lease unrelated = this.locks.registry().obtain("unrelated").tryAcquire().orElseThrow()) {
+			inTransaction(Propagation.REQUIRED, () -> {
+				lockAndUnlock("item");
+				TransactionalLease observed = spy(this.lastUsed);
+				this.binding.bind(observed, mock(Lease.class));
+				unrelated.reportStaleToken(unrelated.fencingToken() + 1);
+				inTransaction(Propagation.NESTED, () -> lockAndUnlock("first"));
+				inTransaction(Propagation.NESTED, () -> lockAndUnlock("second"));
+				then(observed).should().assertHeld();
+			});
+		}
+	}
+
+	@Test
 	void lockedCallDoesNotSortSynchronizations() {
 		AtomicInteger comparisons = new AtomicInteger();
 		Runnable check = () -> {
