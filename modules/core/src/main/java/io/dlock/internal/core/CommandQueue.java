@@ -81,6 +81,15 @@ final class CommandQueue {
 		return lane(key, kind).isFull();
 	}
 
+	/** Returns the number of commands that are waiting for their turn. */
+	long size() {
+		return this.servers.values()
+			.stream()
+			.flatMap((server) -> server.lanes.values().stream())
+			.mapToLong((lane) -> lane.waiting.get())
+			.sum();
+	}
+
 	/** Passes the waiting commands to the store, which has stopped and rejects them. */
 	void close() {
 		this.closed = true;

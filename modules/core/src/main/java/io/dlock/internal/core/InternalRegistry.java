@@ -71,6 +71,12 @@ public interface InternalRegistry extends LockRegistry {
 	long countPermitWaiters(@Nullable String method);
 
 	/**
+	 * Counts the commands that are waiting for their turn in this instance.
+	 * @return the number of commands, excluding those that have been sent
+	 */
+	long countQueuedCommands();
+
+	/**
 	 * Describes the locks that this instance holds and waits for.
 	 * @param limit the maximum number of locks in each list
 	 * @return the status of this instance

@@ -83,6 +83,10 @@ final class RegistrySession implements StoreListener {
 		return this.events;
 	}
 
+	CommandQueue commands() {
+		return this.commands;
+	}
+
 	OutageTracker outageTracker() {
 		return this.outageTracker;
 	}

@@ -62,6 +62,17 @@ class BurstTests {
 	}
 
 	@Test
+	void queuedCommandsOfAllKindsAreCountedUntilTheyAreSent() {
+		assertThat(this.fixture.registry.countQueuedCommands()).isZero();
+		releaseBurst();
+		assertThat(this.fixture.registry.countQueuedCommands()).isEqualTo(CALLS - LIMIT);
+		burst(this.fixture::acquire);
+		assertThat(this.fixture.registry.countQueuedCommands()).isEqualTo(2 * CALLS - LIMIT);
+		respondToAll();
+		assertThat(this.fixture.registry.countQueuedCommands()).isZero();
+	}
+
+	@Test
 	void queriesAreLimited() {
 		List<CompletableFuture<String>> responses = new ArrayList<>();
 		burst((key) -> this.fixture.registry.session(key).sendWithRetry(key, (store) -> {
