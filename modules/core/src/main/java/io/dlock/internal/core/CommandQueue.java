@@ -100,7 +100,11 @@ final class CommandQueue {
 		return this.servers.computeIfAbsent(this.store.server(key), Server::new).lane(kind);
 	}
 
-	/** The kinds of commands, which have separate limits so that none of them starves. */
+	/**
+	 * The kinds of commands, which have separate limits so that none of them starves. The
+	 * order of the constants matters: the lanes are drained in this order, and each kind
+	 * waits for the releases that are declared before it.
+	 */
 	enum Kind {
 
 		/** Waits only for other renewals. */

@@ -175,7 +175,7 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 				dequeue(waiter, FailureReason.TIMED_OUT);
 				return;
 			}
-			waiter.awaitFinalPoll();
+			waiter.awaitFinalResponse();
 			if (!current.isInFlight()) {
 				sendAcquire(current);
 			}
@@ -203,7 +203,7 @@ final class LockStateMachine implements LeaseRenewer.GrantHolder, Waiter.Queue {
 	 * otherwise keep them waiting.
 	 */
 	private void dequeueTimedOutWaiters() {
-		List<Waiter> timedOut = this.waiters.stream().filter(Waiter::isAwaitingFinalPoll).toList();
+		List<Waiter> timedOut = this.waiters.stream().filter(Waiter::isAwaitingFinalResponse).toList();
 		timedOut.forEach((waiter) -> dequeue(waiter, FailureReason.TIMED_OUT));
 	}
 

@@ -77,10 +77,10 @@ final class Waiter {
 	private volatile @Nullable SharedWaiterQueue submittedBy;
 
 	/**
-	 * Whether the timeout has elapsed and only a final poll is outstanding. Guarded by
-	 * the state machine.
+	 * Whether the timeout has elapsed and this waiter stays only for one more response.
+	 * Guarded by the state machine.
 	 */
-	private boolean awaitingFinalPoll;
+	private boolean awaitingFinalResponse;
 
 	/** Whether a request was sent and failed, which a backlog cannot explain. */
 	private volatile boolean storeFailed;
@@ -194,12 +194,12 @@ final class Waiter {
 	}
 
 	/** Keeps this waiter for one more response although its timeout has elapsed. */
-	void awaitFinalPoll() {
-		this.awaitingFinalPoll = true;
+	void awaitFinalResponse() {
+		this.awaitingFinalResponse = true;
 	}
 
-	boolean isAwaitingFinalPoll() {
-		return this.awaitingFinalPoll;
+	boolean isAwaitingFinalResponse() {
+		return this.awaitingFinalResponse;
 	}
 
 	/** Returns whether this waiter waits for a held lock, unlike {@code tryLock()}. */
