@@ -93,7 +93,8 @@ final class H2Dialect implements StoreDialect {
 
 	@Override
 	public String limit(String condition, int rows) {
-		return condition + " LIMIT " + rows;
+		// Several compatibility modes reject LIMIT.
+		return condition + " FETCH FIRST " + rows + " ROWS ONLY";
 	}
 
 	@Override

@@ -311,10 +311,12 @@ final class LockTable implements AutoCloseable {
 	Range nextRange(String after, int rows) throws SQLException {
 		String sql = "SELECT MAX(id), COUNT(*) FROM (SELECT id FROM %s WHERE %s) ids".formatted(this.name,
 				this.dialect.limit("id > ? ORDER BY id", rows));
-		try (Statement statement = execute(StatementOption.MAY_BLOCK, sql, List.of(after));
+		// H2's Oracle mode treats an empty string as NULL. A space also precedes all IDs.
+		String start = after.isEmpty() ? " " : after;
+		try (Statement statement = execute(StatementOption.MAY_BLOCK, sql, List.of(start));
 				ResultSet row = statement.getResultSet()) {
 			row.next();
-			return new Range(after, Objects.requireNonNullElse(row.getString(1), after), row.getInt(2) < rows);
+			return new Range(start, Objects.requireNonNullElse(row.getString(1), start), row.getInt(2) < rows);
 		}
 	}
 

@@ -29,6 +29,7 @@ import io.dlock.internal.store.StoreClient;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.ThreadPerTask;
+import org.h2.engine.Mode.ModeEnum;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Nested;
@@ -36,6 +37,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
@@ -253,17 +255,17 @@ class JdbcLockStoreTests {
 				.containsExactly("1");
 		}
 
-		private void insertExpiredRows(int count) {
+		void insertExpiredRows(int count) {
 			this.store.database.batchUpdate(
 					"INSERT INTO dlock_locks (id, name, version, delete_after) VALUES (?, 'old', 1, '2000-01-01 00:00:00')",
 					IntStream.range(0, count).mapToObj((i) -> new Object[] { i }).toList());
 		}
 
-		private LockTable openTable() throws SQLException {
+		LockTable openTable() throws SQLException {
 			return new LockTable(this.store.pool.getConnection(), "dlock_locks", "app:four");
 		}
 
-		private int cleanUp(LockTable table) {
+		int cleanUp(LockTable table) {
 			return TableScanTests.cleanUp(new TableCleaner(JdbcStoreFixture.settings(this.store.pool, LONG_TTL)),
 					table);
 		}
@@ -422,6 +424,24 @@ class JdbcLockStoreTests {
 
 		InH2() {
 			super(new JdbcStoreFixture("jdbc:h2:mem:locks;DB_CLOSE_DELAY=-1", ""));
+		}
+
+		@ParameterizedTest
+		@EnumSource
+		void listingAndCleanupWorkInEveryCompatibilityMode(ModeEnum mode) throws SQLException {
+			this.store.database.execute("SET MODE " + mode);
+			try (LockTable table = openTable()) {
+				this.one.acquire(KEY, 1, LONG_TTL);
+				this.one.acquire("another", 2, LONG_TTL);
+				assertThat(table.readHeld(1)).hasSize(1);
+				insertExpiredRows(3);
+				cleanUp(table);
+				assertThat(this.store.database.queryForList("SELECT name FROM dlock_locks", String.class))
+					.containsExactlyInAnyOrder(KEY, "another");
+			}
+			finally {
+				this.store.database.execute("SET MODE Regular");
+			}
 		}
 
 	}
