@@ -255,6 +255,25 @@ class JdbcLockStoreTests {
 				.containsExactly("1");
 		}
 
+		/**
+		 * The optimizer's plan, which this mode inspects, depends on the table's size.
+		 */
+		void assertWorksInSafeUpdateMode(int rows) throws SQLException {
+			insertExpiredRows(rows);
+			this.store.database.update("INSERT INTO dlock_fence SELECT id, version, version FROM dlock_locks");
+			DriverManagerDataSource safe = new DriverManagerDataSource(
+					this.store.pool.getJdbcUrl() + "&sessionVariables=sql_safe_updates=1", "dlock", "");
+			StoreClient four = start("app:safe", new JdbcLockStore(JdbcStoreFixture.settings(safe, LONG_TTL)));
+			AcquireResult.Granted granted = four.acquire(KEY, 1, LONG_TTL);
+			assertThat(four.renew(four.renewal(KEY, 1, granted, LONG_TTL))).isEqualTo(new RenewResult.Renewed());
+			try (LockTable table = new LockTable(safe.getConnection(), "dlock_locks", "app:four")) {
+				cleanUp(table);
+			}
+			assertThat(this.store.database.update("DELETE FROM dlock_fence")).as("remaining fence rows").isZero();
+			assertThat(this.store.database.queryForList("SELECT name FROM dlock_locks", String.class))
+				.containsExactly(KEY);
+		}
+
 		void insertExpiredRows(int count) {
 			this.store.database.batchUpdate(
 					"INSERT INTO dlock_locks (id, name, version, delete_after) VALUES (?, 'old', 1, '2000-01-01 00:00:00')",
@@ -457,6 +476,12 @@ class JdbcLockStoreTests {
 			super(new JdbcStoreFixture(SERVER.url(), "dlock"));
 		}
 
+		@ParameterizedTest
+		@ValueSource(ints = { 0, 1, 3, 600 })
+		void locksAndCleanupWorkInSafeUpdateMode(int rows) throws SQLException {
+			assertWorksInSafeUpdateMode(rows);
+		}
+
 		/** The store's connection is the only one that is active. */
 		@ParameterizedTest
 		@ValueSource(strings = { "mariadb", "mysql" })
@@ -586,6 +611,12 @@ class JdbcLockStoreTests {
 
 		InMySql() {
 			super(new JdbcStoreFixture(SERVER.url(), "dlock"));
+		}
+
+		@ParameterizedTest
+		@ValueSource(ints = { 0, 1, 3, 600 })
+		void locksAndCleanupWorkInSafeUpdateMode(int rows) throws SQLException {
+			assertWorksInSafeUpdateMode(rows);
 		}
 
 		@AfterAll
