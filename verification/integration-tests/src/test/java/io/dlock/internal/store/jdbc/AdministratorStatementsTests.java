@@ -59,6 +59,9 @@ class AdministratorStatementsTests {
 			server.execute(USERS.get(database));
 			SchemaScripts.run(new DriverManagerDataSource(server.url(), "dlock", ""));
 			server.execute(migration.toArray(String[]::new));
+			if (!database.equals("postgres")) {
+				statement.execute("SET sql_safe_updates = 1");
+			}
 			application(server).run((context) -> {
 				Awaitility.await()
 					.until(() -> server
