@@ -85,10 +85,10 @@ import org.jspecify.annotations.Nullable;
  * <h2>Bursts</h2>
  * <p>
  * An instance sends a limited number of requests at a time, and the others wait for their
- * turn. A call can therefore time out although its lock is free. Unless it has found the
- * lock held, it waits for at least {@code dlock.command-timeout}. Methods that do not
- * wait for the holder, such as {@link #tryLock()}, wait for their turn as long as the
- * store responds.
+ * turn. A call can therefore time out although its lock is free. Unless the lock was
+ * already held, the call waits for at least {@code dlock.command-timeout}. Methods that
+ * do not wait for the holder, such as {@link #tryLock()}, wait for their turn as long as
+ * the store responds.
  *
  * <h2>Store outages and shutdown</h2>
  * <p>

@@ -17,7 +17,7 @@ public final class DlockBlockHoundIntegration implements BlockHoundIntegration {
 			.allowBlockingCallsInside("io.dlock.internal.core.LeaseRenewer", "scheduleCheck")
 			// Starting a thread.
 			.allowBlockingCallsInside("java.util.concurrent.ThreadPoolExecutor", "addWorker")
-			// Scheduling or cancelling a timeout of TestLocks, or the retry of a job.
+			// Scheduling or cancelling a TestLocks timeout or a job retry.
 			.allowBlockingCallsInside(DELAYED_WORK_QUEUE, "offer")
 			.allowBlockingCallsInside(DELAYED_WORK_QUEUE, "remove")
 			// Sending a command.

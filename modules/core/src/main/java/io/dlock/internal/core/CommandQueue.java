@@ -103,7 +103,7 @@ final class CommandQueue {
 	/**
 	 * The kinds of commands, which have separate limits so that none of them starves. The
 	 * order of the constants matters: the lanes are drained in this order, and each kind
-	 * waits for the releases that are declared before it.
+	 * waits for any release kinds that precede it.
 	 */
 	enum Kind {
 

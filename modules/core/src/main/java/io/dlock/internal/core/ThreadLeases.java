@@ -39,6 +39,7 @@ final class ThreadLeases {
 
 	private static final int MAX_DEADLOCK_CANDIDATES = 10;
 
+	/** Bounds the cost of a savepoint. The timer detects the expiry of other leases. */
 	private static final int MAX_EXPIRY_CHECKS = 10;
 
 	private final AtomicLong lossCount = new AtomicLong();

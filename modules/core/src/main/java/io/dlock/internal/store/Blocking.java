@@ -59,8 +59,8 @@ public final class Blocking {
 			ForkJoinPool.managedBlock(new Blocker(done, wait));
 		}
 		catch (InterruptedException ex) {
-			// A stopping pool throws this without calling the blocker, so the wait
-			// decides.
+			// A stopping pool throws this even for an uninterruptible wait, so let the
+			// wait itself handle the interrupt.
 			Thread.currentThread().interrupt();
 			wait.on(done);
 		}

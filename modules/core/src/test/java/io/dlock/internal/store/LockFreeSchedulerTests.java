@@ -36,7 +36,7 @@ class LockFreeSchedulerTests {
 
 	private final AtomicLong clockOffset = new AtomicLong();
 
-	/** Plays the other party of a race when the same thread next reads the clock. */
+	/** Simulates a concurrent action when the same thread next reads the clock. */
 	@SuppressWarnings("ThreadLocalUsage") // Each test has its own clock.
 	private final ThreadLocal<Runnable> onNextClockRead = new ThreadLocal<>();
 

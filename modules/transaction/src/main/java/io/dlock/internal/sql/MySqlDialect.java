@@ -71,7 +71,7 @@ final class MySqlDialect implements StoreDialect {
 	public String initializeSession(String instanceId, Connection connection) throws SQLException {
 		// The driver's cached auto-commit state can be wrong. The timeouts are for row
 		// locks (MySQL raises 0 to 1 s) and for table locks. In safe update mode,
-		// MariaDB rejects the statement of deleteFrom(), although it uses the key.
+		// MariaDB rejects the multi-table DELETE even though it uses the primary key.
 		connection.createStatement()
 			.execute("SET autocommit = 1, innodb_lock_wait_timeout = 0, lock_wait_timeout = 1, sql_safe_updates = 0");
 		return " /* dlock " + instanceId.replaceAll("[^\\w.:-]", "") + " */";

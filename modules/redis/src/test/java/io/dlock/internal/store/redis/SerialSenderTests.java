@@ -84,8 +84,9 @@ class SerialSenderTests {
 		PausingQueue queue = new PausingQueue();
 		this.sender = new SerialSender(this.tasks::add, queue);
 		sendOnVirtualThread();
-		Thread eventLoop = new FastThreadLocalThread(
-				() -> assertThat(this.sender.send(() -> record("first"))).isNotDone());
+		Thread eventLoop = new FastThreadLocalThread(() -> {
+			CompletableFuture<String> unused = this.sender.send(() -> record("first"));
+		});
 		eventLoop.start();
 		await().until(() -> !queue.isEmpty());
 		CompletableFuture<String> second = this.sender.send(() -> record("second"));

@@ -47,7 +47,7 @@ public final class DedicatedConnectionFactory extends LettuceConnectionFactory {
 		}.client();
 	}
 
-	/** Lettuce waits for a future here, which would run the tasks of a pool's worker. */
+	/** Lettuce blocks on a future here, which could run a pool worker's queued tasks. */
 	@Override
 	public void stop() {
 		if (!ForkJoinTask.inForkJoinPool()) {
