@@ -10,13 +10,21 @@ import java.util.function.Supplier;
  * A lock with a queue of actions that run only after it has been released. The actions
  * run one at a time, in the order in which they were added. Store commands therefore
  * cannot overtake each other, and neither I/O nor user code runs under the lock.
+ * <p>
+ * Neither an operation nor an action may wait for a lock of {@code java.util.concurrent}.
+ * A virtual thread would give up its carrier, and all later actions would wait until it
+ * gets another.
  */
 final class DeferredActions {
 
-	/** Not a monitor, which would pin the carriers of virtual threads before JDK 24. */
-	private final ReentrantLock stateLock = new ReentrantLock();
+	/**
+	 * A monitor, so that a waiting virtual thread keeps its carrier before JDK 24. A
+	 * {@link ReentrantLock} wakes only its first waiter, which never runs if the pinned
+	 * threads behind it occupy all carriers.
+	 */
+	private final Object stateLock = new Object();
 
-	/** Held by the thread that is running the actions. */
+	/** Held by the thread that is running the actions. No thread waits for it. */
 	private final ReentrantLock drainLock = new ReentrantLock();
 
 	/** The actions of the operation in progress, which no thread may run yet. */
@@ -26,50 +34,39 @@ final class DeferredActions {
 
 	/** Runs an operation under the lock, and then the actions. Calls may be nested. */
 	<T> T withLock(Supplier<T> operation) {
-		lockState();
-		try {
+		if (Thread.holdsLock(this.stateLock)) {
 			return operation.get();
 		}
-		finally {
-			unlockState();
-			drain();
-		}
-	}
-
-	/** A separate method, so that BlockHound can allow this wait and nothing else. */
-	private void lockState() {
-		this.stateLock.lock();
-	}
-
-	/** Queues the staged actions before unlocking, which keeps operations in order. */
-	private void unlockState() {
 		try {
-			while (!this.staged.isEmpty() && this.stateLock.getHoldCount() == 1) {
-				this.actions.add(this.staged.remove());
+			synchronized (this.stateLock) {
+				try {
+					return operation.get();
+				}
+				finally {
+					// Queued before unlocking, which keeps the operations in order.
+					while (!this.staged.isEmpty()) {
+						this.actions.add(this.staged.remove());
+					}
+				}
 			}
 		}
 		finally {
-			this.stateLock.unlock();
+			drain();
 		}
 	}
 
 	/** Runs an action after any thread's current operation and all earlier actions. */
 	void defer(Runnable action) {
-		if (this.stateLock.isHeldByCurrentThread()) {
-			this.staged.add(action);
-		}
-		else {
-			withLock(() -> this.staged.add(action));
-		}
+		withLock(() -> this.staged.add(action));
 	}
 
 	/**
-	 * Runs the queued actions, unless this thread is inside an operation or an action. If
-	 * another thread is already draining, that thread runs them: it checks the queue
-	 * again after unlocking, so no action is left behind.
+	 * Runs the queued actions, unless this thread is inside an action. If another thread
+	 * is already draining, that thread runs them: it checks the queue again after
+	 * unlocking, so no action is left behind.
 	 */
 	private void drain() {
-		if (this.stateLock.isHeldByCurrentThread() || this.drainLock.isHeldByCurrentThread()) {
+		if (this.drainLock.isHeldByCurrentThread()) {
 			return;
 		}
 		while (!this.actions.isEmpty() && this.drainLock.tryLock()) {

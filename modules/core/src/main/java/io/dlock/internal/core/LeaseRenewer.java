@@ -2,7 +2,6 @@ package io.dlock.internal.core;
 
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.concurrent.locks.ReentrantLock;
 
 import io.dlock.internal.store.RenewResult;
 import org.jspecify.annotations.Nullable;
@@ -22,8 +21,8 @@ final class LeaseRenewer {
 
 	private final Iterable<? extends GrantHolder> holders;
 
-	/** Guards the fields below. Not a monitor, which would pin virtual threads. */
-	private final ReentrantLock scheduleLock = new ReentrantLock();
+	/** Guards the fields below. A monitor, as in {@link DeferredActions}. */
+	private final Object scheduleLock = new Object();
 
 	private Timer.@Nullable Task nextCheck;
 
@@ -43,8 +42,7 @@ final class LeaseRenewer {
 
 	/** Ensures that all locks are checked no later than the given time. */
 	void scheduleCheck(long dueAt) {
-		this.scheduleLock.lock();
-		try {
+		synchronized (this.scheduleLock) {
 			Timer.Task previous = this.nextCheck;
 			if (previous == null || dueAt - this.nextCheckAt < 0) {
 				this.nextCheck = this.timer.schedule(dueAt - this.timer.nanoTime(), this::renewDueGrants);
@@ -54,21 +52,14 @@ final class LeaseRenewer {
 				}
 			}
 		}
-		finally {
-			this.scheduleLock.unlock();
-		}
 	}
 
 	private void renewDueGrants() {
 		long now = this.timer.nanoTime();
 		// This task can start before scheduleCheck() has stored it. Without the lock, it
 		// would then appear to be pending forever, and renewals would stop.
-		this.scheduleLock.lock();
-		try {
+		synchronized (this.scheduleLock) {
 			this.nextCheck = null;
-		}
-		finally {
-			this.scheduleLock.unlock();
 		}
 		Map<Grant, GrantHolder> due = new LinkedHashMap<>();
 		long delayNanos = Long.MAX_VALUE;

@@ -48,6 +48,15 @@ public final class Blocking {
 		return future.get();
 	}
 
+	/**
+	 * Returns whether the current thread is virtual. If it waits for a lock of the JDK or
+	 * of Lettuce, it can delay the threads behind it for as long as it lacks a carrier.
+	 */
+	public static boolean isVirtualThread() {
+		// Thread.isVirtual() requires Java 21.
+		return Thread.currentThread().getClass().getName().endsWith("VirtualThread");
+	}
+
 	/** Lets a pool replace the blocked worker, because the lock's holder may need one. */
 	private static void await(CompletableFuture<?> future, Wait wait) throws InterruptedException {
 		if (future.isDone()) {

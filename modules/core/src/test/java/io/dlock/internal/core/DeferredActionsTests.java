@@ -44,7 +44,7 @@ class DeferredActionsTests {
 		this.guard.withLock(() -> {
 			defer("first");
 			other.start();
-			await().until(() -> other.getState() == Thread.State.WAITING || !other.isAlive());
+			await().until(() -> other.getState() == Thread.State.BLOCKED || !other.isAlive());
 			return this.steps.add("operation");
 		});
 		other.join();

@@ -8,8 +8,11 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
@@ -22,8 +25,11 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 /**
@@ -31,6 +37,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
  */
 @Tag("pinning")
 class VirtualThreadTests {
+
+	private static final int CARRIERS = Runtime.getRuntime().availableProcessors();
 
 	private final InMemoryLockStore memory = new InMemoryLockStore(System::nanoTime);
 
@@ -54,7 +62,7 @@ class VirtualThreadTests {
 	@Test
 	void waitingVirtualThreadDoesNotPinCarrier() throws Exception {
 		Lease held = this.elsewhere.obtain("a").acquire();
-		int waiting = 10 * Runtime.getRuntime().availableProcessors();
+		int waiting = 10 * CARRIERS;
 		CountDownLatch begun = new CountDownLatch(waiting);
 		CountDownLatch served = new CountDownLatch(waiting);
 		for (int i = 0; i < waiting; i++) {
@@ -83,10 +91,9 @@ class VirtualThreadTests {
 
 	@Test
 	void waitersArrivingDuringReleaseDoNotStarveIt() throws Exception {
-		int carriers = Runtime.getRuntime().availableProcessors();
-		CountDownLatch releasing = new CountDownLatch(carriers);
-		CountDownLatch begun = new CountDownLatch(carriers);
-		CountDownLatch served = new CountDownLatch(carriers);
+		CountDownLatch releasing = new CountDownLatch(CARRIERS);
+		CountDownLatch begun = new CountDownLatch(CARRIERS);
+		CountDownLatch served = new CountDownLatch(CARRIERS);
 		DefaultLockRegistry busy = registry("busy", new InMemoryLockStore(System::nanoTime) {
 
 			@Override
@@ -103,7 +110,7 @@ class VirtualThreadTests {
 
 		});
 		busy.start();
-		for (int i = 0; i < carriers; i++) {
+		for (int i = 0; i < CARRIERS; i++) {
 			DistributedLock lock = busy.obtain("key " + i);
 			VirtualThreads.start(() -> {
 				lock.lock();
@@ -111,7 +118,7 @@ class VirtualThreadTests {
 			});
 		}
 		releasing.await();
-		for (int i = 0; i < carriers; i++) {
+		for (int i = 0; i < CARRIERS; i++) {
 			DistributedLock lock = busy.obtain("key " + i);
 			VirtualThreads.start(() -> {
 				begun.countDown();
@@ -145,6 +152,53 @@ class VirtualThreadTests {
 		busy.stop(Duration.ZERO, Duration.ofSeconds(2));
 	}
 
+	/**
+	 * A platform thread stalls while it schedules the first renewal, which it does under
+	 * the lock of its key and that of the renewer. An unpinned caller queues behind it,
+	 * followed by a pinned caller for each carrier.
+	 */
+	@ParameterizedTest
+	@ValueSource(booleans = { true, false })
+	void pinnedCallersDoNotWaitBehindCallerWithoutCarrier(boolean sameKey) throws InterruptedException {
+		StallingTimer timer = new StallingTimer();
+		DefaultLockRegistry busy = new DefaultLockRegistry(this.memory.forAnotherInstance(), RegistryFixture.SETTINGS,
+				List.of(), () -> timer);
+		busy.start();
+		CountDownLatch done = new CountDownLatch(CARRIERS + 2);
+		Runnable call = () -> {
+			busy.obtain(sameKey ? "key" : "key " + Thread.currentThread().getId()).tryRun(() -> {
+			});
+			done.countDown();
+		};
+		new Thread(call).start();
+		await().until(timer.stall::hasQueuedThreads);
+		Thread first = VirtualThreads.start(call);
+		await().until(() -> isWaiting(first));
+		List<Thread> pinned = Stream.generate(() -> VirtualThreads.start(() -> VirtualThreads.runPinned(call)))
+			.limit(CARRIERS)
+			.toList();
+		int freeCarriers = (first.getState() == Thread.State.BLOCKED) ? CARRIERS - 1 : CARRIERS;
+		await().until(() -> pinned.stream().filter(VirtualThreadTests::isWaiting).count() >= freeCarriers);
+		timer.stall.release(Integer.MAX_VALUE);
+		assertThat(done.await(20, TimeUnit.SECONDS)).as("all calls have returned").isTrue();
+		busy.stop(Duration.ZERO, Duration.ofSeconds(2));
+	}
+
+	private static boolean isWaiting(Thread thread) {
+		return thread.getState() == Thread.State.WAITING || thread.getState() == Thread.State.BLOCKED;
+	}
+
+	/** A pool adds a worker under a lock, which the timer and the store also need. */
+	@Test
+	void virtualThreadDoesNotAddWorkerToEventPool() throws Exception {
+		ThreadPoolExecutor pool = (ThreadPoolExecutor) EventPublisher.newExecutor();
+		CompletableFuture<Thread> runner = new CompletableFuture<>();
+		VirtualThreads.start(() -> pool.execute(() -> runner.complete(Thread.currentThread())));
+		assertThat(runner.get().getName()).startsWith("dlock-events");
+		assertThat(pool.getLargestPoolSize()).isZero();
+		pool.shutdown();
+	}
+
 	private DefaultLockRegistry registry(String name) {
 		return registry(name, this.memory.forAnotherInstance());
 	}
@@ -152,6 +206,24 @@ class VirtualThreadTests {
 	private static DefaultLockRegistry registry(String name, InMemoryLockStore store) {
 		return new DefaultLockRegistry(store, new RegistrySettings(name, Duration.ofSeconds(10), Duration.ofSeconds(2)),
 				List.of());
+	}
+
+	/** Blocks the threads that schedule a task, and never runs one. */
+	private static final class StallingTimer implements Timer {
+
+		private final Semaphore stall = new Semaphore(0);
+
+		@Override
+		public Task schedule(long delayNanos, Runnable task) {
+			this.stall.acquireUninterruptibly();
+			return () -> {
+			};
+		}
+
+		@Override
+		public void close() {
+		}
+
 	}
 
 	/** Responds on separate threads, as a Redis client does. */
