@@ -53,8 +53,6 @@ final class ClusterConnections extends ConnectionSet {
 	/** When the next command may be sent to each unresponsive master, by its node ID. */
 	private final Map<String, Long> retryTimes = new ConcurrentHashMap<>();
 
-	private final SerialSender sender = new SerialSender(timer().delayedExecutor(0));
-
 	private final AtomicBoolean refreshing = new AtomicBoolean();
 
 	/** Opens the connections, blocking until they are established. */
@@ -146,8 +144,8 @@ final class ClusterConnections extends ConnectionSet {
 		if (master != null && !tryAdmit(master)) {
 			return notSent(master);
 		}
-		return sendToMaster(this.connection, keys[0],
-				(node) -> withTimeout(this.sender.send(() -> script.run(this.connection.async(), keys, arguments))));
+		return sendToMaster(this.connection, keys[0], (node) -> withTimeout(
+				sender().send(() -> script.run(this.connection.async(), sender()::send, keys, arguments))));
 	}
 
 	/**

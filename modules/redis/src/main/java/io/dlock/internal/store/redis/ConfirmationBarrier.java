@@ -183,7 +183,9 @@ final class ConfirmationBarrier implements WriteBarrier {
 			sentAt = System.nanoTime();
 			this.waitSentAt = sentAt;
 		}
-		CompletableFuture<Long> unused = countAcks().whenComplete((acks, failure) -> onAcks(sentAt, acks, failure));
+		CompletableFuture<Long> unused = this.connections.sender()
+			.sendFromPlatformThread(this::countAcks)
+			.whenComplete((acks, failure) -> onAcks(sentAt, acks, failure));
 	}
 
 	/**

@@ -53,6 +53,8 @@ abstract class ConnectionSet implements AutoCloseable {
 
 	private final Subscription subscription;
 
+	private final SerialSender sender;
+
 	/** Confined to the connector thread. */
 	private final List<StatefulConnection<String, String>> connections = new ArrayList<>();
 
@@ -82,6 +84,7 @@ abstract class ConnectionSet implements AutoCloseable {
 		this.timer = timer;
 		this.commandTimeout = commandTimeout;
 		this.dispatcher = dispatcher;
+		this.sender = new SerialSender(timer.delayedExecutor(0));
 		this.subscription = new Subscription(this, pubSub, (message) -> dispatcher.dispatch(message, !isLost()));
 	}
 
@@ -180,6 +183,11 @@ abstract class ConnectionSet implements AutoCloseable {
 	/** Sends a command to the master of a lock, on the connection for {@code WAIT}. */
 	abstract <T> CompletableFuture<T> sendOnBarrierConnection(String lockKey,
 			Function<StatefulRedisConnection<String, String>, CompletableFuture<T>> command);
+
+	/** Returns the sender for all commands on a connection that callers use. */
+	final SerialSender sender() {
+		return this.sender;
+	}
 
 	final WriteBarrier barrier() {
 		return this.barrier;

@@ -53,22 +53,23 @@ final class LockScan {
 			Function<List<String>, CompletableFuture<Boolean>> action) {
 		Stream<CompletableFuture<Boolean>> scans = connections.masterCommands()
 			.stream()
-			.map((master) -> master.thenCompose((commands) -> scan(commands, ScanCursor.INITIAL, action)));
+			.map((master) -> master
+				.thenCompose((commands) -> scan(connections.sender(), commands, ScanCursor.INITIAL, action)));
 		return Futures.allAsList(scans).thenApply((complete) -> !complete.contains(false));
 	}
 
 	/** Scans a master from the given cursor, and returns whether the scan is complete. */
-	private CompletableFuture<Boolean> scan(RedisAsyncCommands<String, String> master, ScanCursor cursor,
-			Function<List<String>, CompletableFuture<Boolean>> action) {
+	private CompletableFuture<Boolean> scan(SerialSender sender, RedisAsyncCommands<String, String> master,
+			ScanCursor cursor, Function<List<String>, CompletableFuture<Boolean>> action) {
 		ScanArgs arguments = ScanArgs.Builder.limit(BATCH_SIZE).match(this.keys.pattern());
-		return master.scan(cursor, arguments).toCompletableFuture().thenCompose((batch) -> {
+		return sender.send(() -> master.scan(cursor, arguments).toCompletableFuture()).thenCompose((batch) -> {
 			List<String> names = batch.getKeys().stream().map(this.keys::nameOf).filter(Objects::nonNull).toList();
 			return action.apply(names).thenCompose((proceed) -> {
 				boolean timedOut = System.nanoTime() - this.deadlineNanos > 0;
 				if (batch.isFinished() || !proceed || timedOut) {
 					return CompletableFuture.completedFuture(batch.isFinished() && proceed);
 				}
-				return scan(master, batch, action);
+				return scan(sender, master, batch, action);
 			});
 		});
 	}

@@ -8,6 +8,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 import io.lettuce.core.RedisNoScriptException;
@@ -31,16 +33,20 @@ enum LockScript {
 
 	private final String digest = DigestUtils.sha1DigestAsHex(this.source);
 
-	/** Runs the script by its digest, and sends the source if Redis has not cached it. */
-	CompletableFuture<List<Object>> run(RedisScriptingAsyncCommands<String, String> commands, String[] keys,
-			String... arguments) {
+	/**
+	 * Runs the script by its digest, and sends the source if Redis has not cached it.
+	 * @param resender sends the source
+	 */
+	CompletableFuture<List<Object>> run(RedisScriptingAsyncCommands<String, String> commands,
+			Function<Supplier<CompletableFuture<List<Object>>>, CompletableFuture<List<Object>>> resender,
+			String[] keys, String... arguments) {
 		return commands.<List<Object>>evalsha(this.digest, ScriptOutputType.MULTI, keys, arguments)
 			.toCompletableFuture()
 			.exceptionallyCompose((failure) -> {
 				if (!(failure instanceof RedisNoScriptException)) {
 					return CompletableFuture.failedFuture(failure);
 				}
-				return runSource(commands, keys, arguments);
+				return resender.apply(() -> runSource(commands, keys, arguments));
 			});
 	}
 

@@ -30,7 +30,9 @@ final class RedisDiagnostics {
 
 	private CompletableFuture<List<String>> inspect(ConnectionSet connections,
 			CompletableFuture<RedisAsyncCommands<String, String>> master) {
-		return connections.withTimeout(master.thenCompose(this::readSettings)).exceptionally((failure) -> List.of());
+		CompletableFuture<List<String>> warnings = master
+			.thenCompose((commands) -> connections.sender().send(() -> readSettings(commands).toCompletableFuture()));
+		return connections.withTimeout(warnings).exceptionally((failure) -> List.of());
 	}
 
 	private CompletionStage<List<String>> readSettings(RedisAsyncCommands<String, String> master) {

@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 import io.dlock.internal.store.CommandRejectedException;
 import io.dlock.internal.store.LockStore.RenewRequest;
@@ -60,14 +61,16 @@ final class ReplicationBarrier implements WriteBarrier {
 	@Override
 	public CompletableFuture<RenewResult> confirmRenewal(RenewRequest renewal) {
 		RenewCommand command = new RenewCommand(this.keys, renewal);
-		return this.connections.sendOnBarrierConnection(this.keys.lock(renewal.id().key()),
-				(master) -> replicate(master, command));
+		String lockKey = this.keys.lock(renewal.id().key());
+		return this.connections.sender()
+			.sendFromPlatformThread(
+					() -> this.connections.sendOnBarrierConnection(lockKey, (master) -> replicate(master, command)));
 	}
 
 	private CompletableFuture<RenewResult> replicate(StatefulRedisConnection<String, String> master,
 			RenewCommand command) {
 		CompletableFuture<RenewResult> result = LockScript.RENEW
-			.run(master.async(), command.keys(), command.arguments(RenewCommand.Recovery.NONE))
+			.run(master.async(), Supplier::get, command.keys(), command.arguments(RenewCommand.Recovery.NONE))
 			.thenApply(command::toResult)
 			.thenCompose((renewal) -> awaitAcks(master, renewal));
 		return this.connections.timer().withTimeout(result, this.connections.timeout().plus(this.ackTimeout));

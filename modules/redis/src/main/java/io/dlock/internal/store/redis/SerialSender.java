@@ -8,6 +8,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 
+import io.dlock.internal.store.Blocking;
 import io.netty.util.concurrent.FastThreadLocalThread;
 
 /**
@@ -43,8 +44,7 @@ final class SerialSender {
 
 	<T> CompletableFuture<T> send(Supplier<CompletableFuture<T>> command) {
 		if (!this.virtualThreadSeen) {
-			// Thread.isVirtual() requires Java 21.
-			if (!Thread.currentThread().getClass().getName().endsWith("VirtualThread")) {
+			if (!Blocking.isVirtualThread()) {
 				return command.get();
 			}
 			this.virtualThreadSeen = true;
@@ -52,7 +52,7 @@ final class SerialSender {
 		boolean onEventLoop = Thread.currentThread() instanceof FastThreadLocalThread;
 		// A command is queued before it is counted.
 		if (onEventLoop || !this.queue.isEmpty() || !this.pending.compareAndSet(0, 1)) {
-			return CompletableFuture.completedFuture(command).thenComposeAsync(Supplier::get, this::enqueue);
+			return sendLater(command);
 		}
 		try {
 			return command.get();
@@ -60,6 +60,18 @@ final class SerialSender {
 		finally {
 			onSent(1);
 		}
+	}
+
+	/**
+	 * Sends a command on a connection that platform threads use concurrently, such as the
+	 * one for {@code WAIT}. A virtual thread leaves the command to the executor.
+	 */
+	<T> CompletableFuture<T> sendFromPlatformThread(Supplier<CompletableFuture<T>> command) {
+		return Blocking.isVirtualThread() ? sendLater(command) : command.get();
+	}
+
+	private <T> CompletableFuture<T> sendLater(Supplier<CompletableFuture<T>> command) {
+		return CompletableFuture.completedFuture(command).thenComposeAsync(Supplier::get, this::enqueue);
 	}
 
 	private void enqueue(Runnable command) {

@@ -31,8 +31,6 @@ final class ServerConnections extends ConnectionSet {
 	/** Dedicated to {@code WAIT}, which blocks. Present only if there is a barrier. */
 	private final @Nullable StatefulRedisConnection<String, String> barrierConnection;
 
-	private final SerialSender sender = new SerialSender(timer().delayedExecutor(0));
-
 	private final AtomicBoolean renewalSent = new AtomicBoolean();
 
 	/**
@@ -103,8 +101,7 @@ final class ServerConnections extends ConnectionSet {
 
 	@Override
 	CompletableFuture<List<Object>> send(LockScript script, String[] keys, String... arguments) {
-		return sendMonitored(this.connection,
-				() -> withTimeout(this.sender.send(() -> dispatch(script, keys, arguments))),
+		return sendMonitored(this.connection, () -> withTimeout(sender().send(() -> dispatch(script, keys, arguments))),
 				this::abandonAsUnresponsive);
 	}
 
@@ -116,7 +113,7 @@ final class ServerConnections extends ConnectionSet {
 		if (script == LockScript.RENEW && !this.renewalSent.getAndSet(true)) {
 			return script.runSource(this.connection.async(), keys, arguments);
 		}
-		return script.run(this.connection.async(), keys, arguments);
+		return script.run(this.connection.async(), sender()::send, keys, arguments);
 	}
 
 	@Override

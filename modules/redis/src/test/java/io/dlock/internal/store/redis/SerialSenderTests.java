@@ -107,8 +107,19 @@ class SerialSenderTests {
 		assertThat(this.sender.send(() -> record("next"))).isCompletedWithValue("next");
 	}
 
+	@Test
+	void sendFromPlatformThreadDefersOnlyCommandOfVirtualThread() throws InterruptedException {
+		runOnVirtualThread(() -> assertThat(this.sender.sendFromPlatformThread(() -> record("virtual"))).isNotDone());
+		assertThat(this.sender.sendFromPlatformThread(() -> record("platform"))).isDone();
+		this.tasks.forEach(Runnable::run);
+		assertThat(this.sent).containsExactly("platform", "virtual");
+	}
+
 	private void sendOnVirtualThread() throws InterruptedException {
-		Runnable task = () -> this.sender.send(() -> CompletableFuture.completedFuture("")).join();
+		runOnVirtualThread(() -> this.sender.send(() -> CompletableFuture.completedFuture("")).join());
+	}
+
+	private static void runOnVirtualThread(Runnable task) throws InterruptedException {
 		Thread thread = (Runtime.version().feature() >= 21)
 				? new VirtualThreadTaskExecutor().getVirtualThreadFactory().newThread(task)
 				: new FakeVirtualThread(task);

@@ -3,11 +3,10 @@ package io.dlock.internal.store.redis.sentinel;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Map;
-import java.util.concurrent.ArrayBlockingQueue;
-import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
@@ -78,8 +77,8 @@ final class SentinelPoller {
 
 	private final Consumer<MasterState> onState;
 
-	/** Holds an element while a request for an early poll is pending. */
-	private final BlockingQueue<Boolean> earlyPoll = new ArrayBlockingQueue<>(1);
+	/** Has a permit while an early poll is pending. Releasing one takes no lock. */
+	private final Semaphore earlyPoll = new Semaphore(0);
 
 	private final Thread thread = StoreTimer.newThread("dlock-sentinel", this::run);
 
@@ -106,7 +105,9 @@ final class SentinelPoller {
 
 	/** Requests one poll that begins after this call, ahead of the regular schedule. */
 	void pollSoon() {
-		this.earlyPoll.offer(true);
+		if (this.earlyPoll.availablePermits() == 0) {
+			this.earlyPoll.release();
+		}
 	}
 
 	void stop() {
@@ -201,7 +202,7 @@ final class SentinelPoller {
 			}
 			this.onReport.accept(known, requestedAt);
 			Thread.sleep(MIN_INTERVAL.toMillis());
-			this.earlyPoll.poll(INTERVAL.minus(MIN_INTERVAL).toMillis(), TimeUnit.MILLISECONDS);
+			this.earlyPoll.tryAcquire(INTERVAL.minus(MIN_INTERVAL).toMillis(), TimeUnit.MILLISECONDS);
 		}
 	}
 
