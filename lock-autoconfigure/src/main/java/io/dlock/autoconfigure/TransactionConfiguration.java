@@ -1,6 +1,7 @@
 package io.dlock.autoconfigure;
 
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
 
 import io.dlock.internal.core.TransactionalLease;
@@ -8,6 +9,7 @@ import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.transaction.LoadedEntitiesWarning;
 import io.dlock.internal.transaction.SpringTransactionBinding;
 import io.dlock.internal.transaction.TransactionManagerPostProcessor;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
@@ -18,7 +20,6 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Role;
 import org.springframework.transaction.ConfigurableTransactionManager;
 import org.springframework.util.ClassUtils;
-import org.springframework.util.function.SingletonSupplier;
 
 /**
  * Binds locks to Spring-managed transactions, so that a transaction holds its locks until
@@ -34,9 +35,12 @@ class TransactionConfiguration {
 	static SpringTransactionBinding dlockTransactionBinding(ObjectProvider<TransactionFences> fencesProvider,
 			DlockProperties properties) {
 		// Resolved on first use, because the fences depend on database initialization,
-		// which may itself need a transaction manager.
-		SingletonSupplier<List<TransactionFence>> fences = SingletonSupplier.of(() -> resolveFences(fencesProvider));
-		return new SpringTransactionBinding(fences::obtain, properties.commandTimeout(), leaseUseListener());
+		// which may itself need a transaction manager. With a SingletonSupplier, the
+		// first callers could queue behind a virtual thread that has no carrier.
+		AtomicReference<@Nullable List<TransactionFence>> fences = new AtomicReference<>();
+		return new SpringTransactionBinding(
+				() -> fences.updateAndGet((resolved) -> (resolved != null) ? resolved : resolveFences(fencesProvider)),
+				properties.commandTimeout(), leaseUseListener());
 	}
 
 	private static List<TransactionFence> resolveFences(ObjectProvider<TransactionFences> fencesProvider) {

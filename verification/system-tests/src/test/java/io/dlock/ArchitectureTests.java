@@ -440,6 +440,33 @@ class ArchitectureTests {
 		return access.getTargetOwner().isAssignableTo(Future.class) && access.getName().matches("get|join|await.*");
 	}
 
+	/**
+	 * A virtual thread gives up its carrier while it waits for such a lock, and the
+	 * threads behind it freeze if pinned callers occupy all carriers.
+	 */
+	@Test
+	void onlyReviewedClassesUseLocksThatUnmountVirtualThreads() {
+		assertThat(this.classes.stream()
+			.filter((type) -> isInternal(type) || type.getPackageName().equals("io.dlock.autoconfigure"))
+			.filter((type) -> type.getAccessesFromSelf().stream().anyMatch(ArchitectureTests::usesQueuedLock))
+			.map((type) -> type.getEnclosingClass().orElse(type).getSimpleName())).containsOnly(
+					// Used by virtual threads only under a monitor, or not at all
+					"AdjustableTimer", "EventPublisher", "InterruptibleCall", "SentinelMonitor",
+					// Used by callers only at startup and shutdown, or between tests
+					"ContextLocksResetter", "JobPoller", "LockAnnotationBeanPostProcessor", "HostName",
+					"WorkerSupervisor");
+	}
+
+	private static boolean usesQueuedLock(JavaAccess<?> access) {
+		JavaClass owner = access.getTargetOwner();
+		if (owner.getPackageName().equals("java.util.concurrent.locks")) {
+			return access.getName().matches("lock|lockInterruptibly|(read|write)Lock.*");
+		}
+		return owner.getName()
+			.matches("java.util.concurrent.(\\w+Blocking\\w+|\\w*ThreadPoolExecutor|Executors)|.*SingletonSupplier")
+				&& access.getName().matches("<init>|new.*|of");
+	}
+
 	private static boolean hasParameter(JavaAccess<?> access, Class<?> parameterType) {
 		return access.getTarget() instanceof CodeUnitAccessTarget called
 				&& called.getRawParameterTypes().stream().anyMatch((type) -> type.isEquivalentTo(parameterType));
