@@ -1,7 +1,10 @@
 package io.dlock.internal.core;
 
+import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +31,10 @@ import org.jspecify.annotations.Nullable;
  * {@code unlock()} in the same mode, or when its callback returns.
  * <p>
  * A thread can also reacquire the leases that are bound to its transactions.
+ * <p>
+ * A hold that outlasts a scope of its unit of work is <em>detached</em>, so that the
+ * thread's next unit of work cannot inherit it. It has not necessarily leaked, because a
+ * servlet filter, for example, runs after the scope of its controller has ended.
  */
 final class ThreadLeases {
 
@@ -42,9 +49,14 @@ final class ThreadLeases {
 	/** Bounds the cost of a savepoint. The timer detects the expiry of other leases. */
 	private static final int MAX_EXPIRY_CHECKS = 10;
 
+	/**
+	 * How long a hold may outlast the outermost scope before it is reported as a leak.
+	 */
+	private static final Duration LEAK_DELAY = Duration.ofSeconds(5);
+
 	private final AtomicLong lossCount = new AtomicLong();
 
-	private final ThreadLocal<Holds> holds = ThreadLocal.withInitial(Holds::new);
+	private final ThreadLocal<Holds> threadHolds = ThreadLocal.withInitial(Holds::new);
 
 	private final ThreadLocal<Set<LeaseHandle.Registration>> ownedHandles = ThreadLocal
 		.withInitial(ConcurrentHashMap::newKeySet);
@@ -70,7 +82,12 @@ final class ThreadLeases {
 
 	/** Returns the leases on which the current thread has a hold. */
 	Stream<HeldLease> leases() {
-		return this.holds.get().all().map(Hold::lease).distinct();
+		return holds().all().map(Hold::lease).distinct();
+	}
+
+	/** Returns whether the current thread has a hold on a lease. */
+	boolean hasHold(HeldLease lease) {
+		return holds().of(lease.key()).stream().anyMatch((hold) -> hold.lease() == lease);
 	}
 
 	/**
@@ -80,7 +97,7 @@ final class ThreadLeases {
 	 */
 	@Nullable LeaseHandle findHandle(LeaseDefinition definition) {
 		LeaseHandle covering = null;
-		for (Hold hold : this.holds.get().of(definition.key())) {
+		for (Hold hold : holds().of(definition.key())) {
 			if (!hold.lease().isReleased() && hold.lease().definition().covers(definition)) {
 				if (hold.lockedAs() == definition.kind()) {
 					return hold.handle();
@@ -98,10 +115,10 @@ final class ThreadLeases {
 	List<String> deadlockCandidates() {
 		List<HeldLease> bound = transactionLeases((binding) -> binding.someBoundLeases(MAX_DEADLOCK_CANDIDATES));
 		List<Lease> permits = CallContext.currentPermits();
-		if (bound.isEmpty() && permits.isEmpty() && this.holds.get().byKey.isEmpty()) {
+		if (bound.isEmpty() && permits.isEmpty() && holds().byKey.isEmpty()) {
 			return List.of();
 		}
-		Stream<HeldLease> entered = this.holds.get().byKey.values().stream().map((holds) -> holds.get(0).lease());
+		Stream<HeldLease> entered = holds().byKey.values().stream().map((holds) -> holds.get(0).lease());
 		Stream<HeldLease> locks = Stream.concat(entered, bound.stream())
 			.filter((lease) -> lease.definition().kind() == LockKind.LOCK || lease.definition().isShared());
 		return Stream.concat(locks, permits.stream())
@@ -132,7 +149,7 @@ final class ThreadLeases {
 
 	/** Returns the lease that the thread or its transaction holds on a lock, if any. */
 	@Nullable HeldLease findHeld(String key) {
-		HeldLease entered = this.holds.get().findLease(key);
+		HeldLease entered = holds().findLease(key);
 		// Reentry sends no command, so it needs fewer frames.
 		requireStackFrames((entered != null) ? REQUIRED_STACK_FRAMES / 4 : REQUIRED_STACK_FRAMES);
 		if (entered != null) {
@@ -176,7 +193,7 @@ final class ThreadLeases {
 	 * lock.
 	 */
 	void publishAcquired(LeaseHandle handle) {
-		Holds holds = this.holds.get();
+		Holds holds = holds();
 		Hold hold = holds.add(handle, null, null);
 		try {
 			handle.lease().publishAcquired();
@@ -189,7 +206,7 @@ final class ThreadLeases {
 	/** Takes over a handle as a hold that only {@link #unlock} in the same mode ends. */
 	void lock(LeaseHandle handle, LockKind mode) {
 		try {
-			this.holds.get().add(handle, mode, this.unitOfWorkResolver.apply(this::onUnitOfWorkEnded));
+			holds().add(handle, mode, currentUnitOfWork());
 		}
 		catch (RuntimeException | Error ex) {
 			handle.discard();
@@ -211,7 +228,7 @@ final class ThreadLeases {
 		if (handle == null) {
 			throw lease.notHeldException();
 		}
-		Holds holds = this.holds.get();
+		Holds holds = holds();
 		Hold hold = holds.add(handle.ownedByCurrentThread(), null, null);
 		return () -> {
 			try {
@@ -225,7 +242,7 @@ final class ThreadLeases {
 
 	/** Runs a callback without adding a hold. See {@link Holds#discardLostSince}. */
 	<T, E extends Throwable> T runCallback(LockedCallable<T, E> work) throws E {
-		Holds holds = this.holds.get();
+		Holds holds = holds();
 		long locksBefore = holds.lockCount;
 		try {
 			return work.call();
@@ -242,7 +259,7 @@ final class ThreadLeases {
 	 * @throws LockLostException if the lease was lost
 	 */
 	void unlock(LeaseDefinition definition) {
-		Hold hold = this.holds.get().findLocked(definition.key(), definition.kind());
+		Hold hold = holds().findLocked(definition.key(), definition.kind());
 		if (hold == null) {
 			throw new IllegalMonitorStateException("Thread %s does not hold %s of '%s' through lock() or tryLock()"
 				.formatted(Thread.currentThread().getName(), definition.describeMode(), definition.key()));
@@ -255,7 +272,7 @@ final class ThreadLeases {
 			// finally block must not replace that exception. In a downgrade, it would
 			// skip the try block whose finally ends the later hold.
 			if (!hold.lease().isLossReported()
-					&& this.holds.get().of(definition.key()).stream().noneMatch(hold::isSucceededBy)) {
+					&& holds().of(definition.key()).stream().noneMatch(hold::isSucceededBy)) {
 				throw ex;
 			}
 		}
@@ -266,16 +283,44 @@ final class ThreadLeases {
 			hold.handle().close();
 		}
 		finally {
-			this.holds.get().remove(hold);
+			holds().remove(hold);
 		}
 		hold.lease().throwIfLost();
 	}
 
-	/** Keeps the next unit of work on this thread from inheriting leaked locks. */
-	private void onUnitOfWorkEnded(Object unitOfWork) {
-		Holds holds = this.holds.get();
-		holds.removeAll(holds.locked.values(), (hold) -> hold.unitOfWork() == unitOfWork)
-			.forEach(LeaseHandle::markLeaked);
+	// Units of work
+
+	private @Nullable Object currentUnitOfWork() {
+		return this.unitOfWorkResolver.apply(this::onScopeEnded);
+	}
+
+	private void onScopeEnded(Object unitOfWork) {
+		Holds holds = this.threadHolds.get();
+		holds.detached.addAll(holds.removeAll(holds.locked.values(), (hold) -> hold.unitOfWork() == unitOfWork));
+		// If there is an enclosing scope, this method is called again when it ends.
+		if (!holds.detached.isEmpty() && currentUnitOfWork() != unitOfWork) {
+			holds.detached.forEach((hold) -> hold.lease().schedule(LEAK_DELAY, hold.handle()::reportLeak));
+		}
+	}
+
+	/**
+	 * Returns the holds of the current thread. Detached holds are restored if the thread
+	 * is still in their unit of work, and have leaked if it is in another. Outside any
+	 * scope, it could be in either, so they remain available only to {@link #unlock}.
+	 */
+	private Holds holds() {
+		Holds holds = this.threadHolds.get();
+		Object current = holds.detached.isEmpty() ? null : currentUnitOfWork();
+		while (current != null && !holds.detached.isEmpty()) {
+			Hold hold = holds.detached.remove();
+			if (hold.unitOfWork() == current) {
+				holds.attach(hold);
+			}
+			else {
+				hold.lease().schedule(Duration.ZERO, hold.handle()::reportLeak);
+			}
+		}
+		return holds;
 	}
 
 	// Transactions
@@ -289,7 +334,7 @@ final class ThreadLeases {
 	 * checked first, because the timer may not have noticed their expiry after a pause.
 	 */
 	long lossCount() {
-		this.holds.get().all().limit(MAX_EXPIRY_CHECKS).forEach((hold) -> hold.lease().lossException());
+		holds().all().limit(MAX_EXPIRY_CHECKS).forEach((hold) -> hold.lease().lossException());
 		return this.lossCount.get();
 	}
 
@@ -360,6 +405,11 @@ final class ThreadLeases {
 		/** The holds of {@code lock()} calls, by their lock number. */
 		private final NavigableMap<Long, Hold> locked = new TreeMap<>();
 
+		/**
+		 * The holds that have outlasted a scope, oldest first. They are in neither map.
+		 */
+		private final Deque<Hold> detached = new ArrayDeque<>(0);
+
 		private long lockCount;
 
 		private int keysUntilPurge;
@@ -386,7 +436,10 @@ final class ThreadLeases {
 					return holds.get(i);
 				}
 			}
-			return null;
+			return this.detached.stream()
+				.filter((hold) -> hold.lockedAs() == mode && hold.handle().key().equals(key))
+				.findFirst()
+				.orElse(null);
 		}
 
 		Hold add(LeaseHandle handle, @Nullable LockKind lockedAs, @Nullable Object unitOfWork) {
@@ -396,9 +449,12 @@ final class ThreadLeases {
 			if (lockedAs != null) {
 				this.lockCount++;
 			}
-			Hold hold = new Hold(handle, lockedAs, this.lockCount, unitOfWork);
-			this.byKey.computeIfAbsent(handle.key(), (key) -> new ArrayList<>(2)).add(hold);
-			if (lockedAs != null) {
+			return attach(new Hold(handle, lockedAs, this.lockCount, unitOfWork));
+		}
+
+		Hold attach(Hold hold) {
+			this.byKey.computeIfAbsent(hold.handle().key(), (key) -> new ArrayList<>(2)).add(hold);
+			if (hold.lockedAs() != null) {
 				this.locked.put(hold.lockNumber(), hold);
 			}
 			return hold;
@@ -426,13 +482,14 @@ final class ThreadLeases {
 			if (this.lockCount > lockNumber) {
 				removeAll(this.locked.tailMap(lockNumber, false).values(),
 						(hold) -> hold.lease().lossException() != null)
-					.forEach(LeaseHandle::discard);
+					.forEach((hold) -> hold.handle().discard());
 			}
 		}
 
 		void remove(Hold hold) {
 			if (hold.lockedAs() != null) {
 				this.locked.remove(hold.lockNumber());
+				this.detached.remove(hold);
 			}
 			List<Hold> holds = of(hold.handle().key());
 			int index = holds.lastIndexOf(hold);
@@ -444,11 +501,11 @@ final class ThreadLeases {
 			}
 		}
 
-		/** Removes the matching holds and returns their handles. */
-		List<LeaseHandle> removeAll(Collection<Hold> candidates, Predicate<Hold> filter) {
+		/** Removes and returns the matching holds. */
+		List<Hold> removeAll(Collection<Hold> candidates, Predicate<Hold> filter) {
 			List<Hold> matching = candidates.stream().filter(filter).toList();
 			matching.forEach(this::remove);
-			return matching.stream().map(Hold::handle).toList();
+			return matching;
 		}
 
 	}

@@ -14,6 +14,9 @@ public interface TransactionalLease extends Lease {
 	/** Returns whether a transaction under this lease needs the lease to commit. */
 	boolean isHeldUntilCommit();
 
+	/** Returns whether the current thread has locked this lease or runs under it. */
+	boolean isEnteredByCurrentThread();
+
 	/**
 	 * Returns an exception that describes the loss of this lease, even if no timer has
 	 * noticed it yet, or {@code null} if the lease has not been lost.

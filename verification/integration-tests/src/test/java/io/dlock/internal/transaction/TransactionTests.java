@@ -535,7 +535,8 @@ class TransactionTests {
 	void leakedLockDoesNotAffectLaterRequestOnSameThread(CapturedOutput output) {
 		inRequest(() -> this.locks.obtain("forgotten").lock());
 		assertThat(isHeld("forgotten")).as("held, because the work may still be running").isTrue();
-		assertThat(output).contains("Leak detected: the exclusive lock of 'forgotten'");
+		this.testLocks.advance(Duration.ofSeconds(5));
+		Awaitility.await().until(() -> output.getOut().contains("Leak detected: the exclusive lock of 'forgotten'"));
 		this.testLocks.expire("forgotten");
 		inRequest(() -> inTransaction(this::pay));
 		inRequest(() -> this.locks.obtain("forgotten").call(() -> "done"));
