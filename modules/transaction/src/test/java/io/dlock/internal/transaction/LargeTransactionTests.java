@@ -6,6 +6,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
+import io.dlock.LockOptions;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.TransactionalLease;
 import io.dlock.internal.testsupport.InMemoryLocks;
@@ -46,6 +47,9 @@ class LargeTransactionTests {
 	private final JdbcTransactionManager manager = new JdbcTransactionManager(this.database);
 
 	private TransactionalLease lastUsed;
+
+	/** The rollback replaces a failed assertion with the exception for the loss. */
+	private boolean verified;
 
 	private final SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofHours(1),
 			(lease, transactionName) -> this.lastUsed = lease);
@@ -90,6 +94,35 @@ class LargeTransactionTests {
 				then(observed).should().assertHeld();
 			});
 		}
+	}
+
+	/** The lost lock belongs to the transaction, to the thread, or to both. */
+	@ParameterizedTest
+	@ValueSource(strings = { "transaction", "thread", "both" })
+	void onlyFirstRejectedSavepointInspectsLeases(String owner) {
+		DistributedLock lock = this.locks.registry()
+			.obtain("lost", LockOptions.defaults().withUntilCommit(!owner.equals("thread")));
+		assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> inTransaction(Propagation.REQUIRED, () -> {
+			lockAndUnlock("item");
+			TransactionalLease observed = spy(this.lastUsed);
+			this.binding.bind(observed, mock(Lease.class));
+			lock.lock();
+			if (owner.equals("transaction")) {
+				lock.unlock();
+			}
+			this.locks.expire("lost");
+			assertSavepointIsRejected();
+			clearInvocations(observed);
+			assertSavepointIsRejected();
+			then(observed).shouldHaveNoInteractions();
+			this.verified = true;
+		}));
+		assertThat(this.verified).isTrue();
+	}
+
+	private void assertSavepointIsRejected() {
+		assertThatExceptionOfType(StaleLockException.class)
+			.isThrownBy(() -> inTransaction(Propagation.NESTED, () -> lockAndUnlock("work")));
 	}
 
 	@Test

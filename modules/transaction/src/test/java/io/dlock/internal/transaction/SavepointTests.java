@@ -2,6 +2,7 @@ package io.dlock.internal.transaction;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
 import io.dlock.DistributedLock;
@@ -15,6 +16,7 @@ import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.ManualTimer;
 import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.store.memory.InMemoryLockStore;
+import io.dlock.testing.ThreadPerTask;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -120,6 +122,32 @@ class SavepointTests {
 			lock(true).run(() -> inTransaction(() -> runBatch(() -> lose(unrelated))));
 		}
 		assertThat(this.processed).isEqualTo(ITEMS);
+	}
+
+	@Test
+	void savepointOfAnotherThreadDoesNotHideLoss() {
+		assertStops(() -> lock(true).run(() -> inTransaction(() -> runBatch(() -> {
+			lose(CurrentLock.lease());
+			CompletableFuture.runAsync(() -> inTransaction(() -> inTransaction(() -> {
+			})), ThreadPerTask.EXECUTOR).join();
+		}))));
+	}
+
+	@Test
+	void savepointsAreRejectedUntilAllLostLocksAreUnlocked() {
+		DistributedLock first = lock(false);
+		DistributedLock second = this.locks.obtain("second", LockOptions.defaults().withUntilCommit(false));
+		inTransaction(() -> {
+			first.lock();
+			second.lock();
+			assertStops(() -> runBatch(() -> lose(first.currentLease())));
+			lose(second.currentLease());
+			first.unlock();
+			assertStops(this::processItem);
+			second.unlock();
+			processItem();
+		});
+		assertThat(this.processed).isEqualTo(ITEMS_BEFORE_LOSS + 1);
 	}
 
 	private void assertStops(ThrowingCallable batch) {
