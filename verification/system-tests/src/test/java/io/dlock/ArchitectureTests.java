@@ -441,8 +441,9 @@ class ArchitectureTests {
 	}
 
 	/**
-	 * A virtual thread gives up its carrier while it waits for such a lock, and the
-	 * threads behind it freeze if pinned callers occupy all carriers.
+	 * A virtual thread releases its carrier while it waits for a
+	 * {@code java.util.concurrent} lock. The threads queued behind it then hang if pinned
+	 * callers occupy all carriers.
 	 */
 	@Test
 	void onlyReviewedClassesUseLocksThatUnmountVirtualThreads() {

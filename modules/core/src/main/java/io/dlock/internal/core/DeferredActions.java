@@ -11,16 +11,16 @@ import java.util.function.Supplier;
  * run one at a time, in the order in which they were added. Store commands therefore
  * cannot overtake each other, and neither I/O nor user code runs under the lock.
  * <p>
- * Neither an operation nor an action may wait for a lock of {@code java.util.concurrent}.
- * A virtual thread would give up its carrier, and all later actions would wait until it
- * gets another.
+ * On a virtual thread, an action must not wait for a {@code java.util.concurrent} lock.
+ * The thread would release its carrier, delaying all later actions until it is
+ * rescheduled.
  */
 final class DeferredActions {
 
 	/**
 	 * A monitor, so that a waiting virtual thread keeps its carrier before JDK 24. A
-	 * {@link ReentrantLock} wakes only its first waiter, which never runs if the pinned
-	 * threads behind it occupy all carriers.
+	 * {@link ReentrantLock} wakes only its first waiter. If that is an unmounted virtual
+	 * thread and the pinned callers behind it occupy all carriers, it never runs.
 	 */
 	private final Object stateLock = new Object();
 

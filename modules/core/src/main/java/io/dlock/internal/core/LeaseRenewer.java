@@ -21,7 +21,7 @@ final class LeaseRenewer {
 
 	private final Iterable<? extends GrantHolder> holders;
 
-	/** Guards the fields below. A monitor, as in {@link DeferredActions}. */
+	/** Guards the fields below. See {@link DeferredActions} for why this is a monitor. */
 	private final Object scheduleLock = new Object();
 
 	private Timer.@Nullable Task nextCheck;

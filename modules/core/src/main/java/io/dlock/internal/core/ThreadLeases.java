@@ -34,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  * <p>
  * A hold that outlasts a scope of its unit of work is <em>detached</em>, so that the
  * thread's next unit of work cannot inherit it. It has not necessarily leaked, because a
- * servlet filter, for example, runs after the scope of its controller has ended.
+ * servlet filter, for example, can still unlock it after the scope of the
+ * {@code DispatcherServlet} has ended.
  */
 final class ThreadLeases {
 
@@ -306,7 +307,7 @@ final class ThreadLeases {
 	/**
 	 * Returns the holds of the current thread. Detached holds are restored if the thread
 	 * is still in their unit of work, and have leaked if it is in another. Outside any
-	 * scope, it could be in either, so they remain available only to {@link #unlock}.
+	 * scope, the unit of work is unknown, so they are available only to {@link #unlock}.
 	 */
 	private Holds holds() {
 		Holds holds = this.threadHolds.get();
@@ -406,7 +407,7 @@ final class ThreadLeases {
 		private final NavigableMap<Long, Hold> locked = new TreeMap<>();
 
 		/**
-		 * The holds that have outlasted a scope, oldest first. They are in neither map.
+		 * The holds that have outlasted a scope, oldest first. They are not in the maps.
 		 */
 		private final Deque<Hold> detached = new ArrayDeque<>(0);
 

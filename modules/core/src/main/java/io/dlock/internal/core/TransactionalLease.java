@@ -14,7 +14,10 @@ public interface TransactionalLease extends Lease {
 	/** Returns whether a transaction under this lease needs the lease to commit. */
 	boolean isHeldUntilCommit();
 
-	/** Returns whether the current thread has locked this lease or runs under it. */
+	/**
+	 * Returns whether the current thread holds this lease through {@code lock()} or a
+	 * callback.
+	 */
 	boolean isEnteredByCurrentThread();
 
 	/**

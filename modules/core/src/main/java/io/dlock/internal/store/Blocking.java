@@ -49,8 +49,9 @@ public final class Blocking {
 	}
 
 	/**
-	 * Returns whether the current thread is virtual. If it waits for a lock of the JDK or
-	 * of Lettuce, it can delay the threads behind it for as long as it lacks a carrier.
+	 * Returns whether the current thread is virtual. A virtual thread that waits for a
+	 * {@code java.util.concurrent} lock delays the threads queued behind it until it
+	 * obtains a carrier.
 	 */
 	public static boolean isVirtualThread() {
 		// Thread.isVirtual() requires Java 21.

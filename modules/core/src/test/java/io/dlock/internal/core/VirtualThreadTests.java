@@ -153,9 +153,9 @@ class VirtualThreadTests {
 	}
 
 	/**
-	 * A platform thread stalls while it schedules the first renewal, which it does under
-	 * the lock of its key and that of the renewer. An unpinned caller queues behind it,
-	 * followed by a pinned caller for each carrier.
+	 * A platform thread stalls while it schedules the first renewal, while holding the
+	 * key's lock and the renewer's lock. An unpinned caller queues behind it, followed by
+	 * a pinned caller for each carrier.
 	 */
 	@ParameterizedTest
 	@ValueSource(booleans = { true, false })
@@ -188,7 +188,7 @@ class VirtualThreadTests {
 		return thread.getState() == Thread.State.WAITING || thread.getState() == Thread.State.BLOCKED;
 	}
 
-	/** A pool adds a worker under a lock, which the timer and the store also need. */
+	/** A pool adds a worker under a lock, which the timer and store threads also need. */
 	@Test
 	void virtualThreadDoesNotAddWorkerToEventPool() throws Exception {
 		ThreadPoolExecutor pool = (ThreadPoolExecutor) EventPublisher.newExecutor();

@@ -48,7 +48,7 @@ class LargeTransactionTests {
 
 	private TransactionalLease lastUsed;
 
-	/** The rollback replaces a failed assertion with the exception for the loss. */
+	/** Whether the assertions passed, because the rollback replaces their errors. */
 	private boolean verified;
 
 	private final SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofHours(1),

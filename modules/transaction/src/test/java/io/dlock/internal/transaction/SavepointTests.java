@@ -125,7 +125,7 @@ class SavepointTests {
 	}
 
 	@Test
-	void savepointOfAnotherThreadDoesNotHideLoss() {
+	void savepointOnAnotherThreadDoesNotHideLoss() {
 		assertStops(() -> lock(true).run(() -> inTransaction(() -> runBatch(() -> {
 			lose(CurrentLock.lease());
 			CompletableFuture.runAsync(() -> inTransaction(() -> inTransaction(() -> {

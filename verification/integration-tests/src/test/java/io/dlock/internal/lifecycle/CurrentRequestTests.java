@@ -86,7 +86,7 @@ class CurrentRequestTests {
 
 	@ParameterizedTest
 	@EnumSource(mode = Mode.EXCLUDE, names = "CONTROLLER")
-	void lockOfControllerCanBeUnlockedLater(Stage stage, CapturedOutput output) {
+	void lockAcquiredInControllerCanBeUnlockedLater(Stage stage, CapturedOutput output) {
 		request(Map.of(Stage.CONTROLLER, this.lock::lock, stage, this.lock::unlock));
 		assertThat(isHeld()).isFalse();
 		assertNoLeakIsLogged(output);
@@ -184,7 +184,7 @@ class CurrentRequestTests {
 		return this.testLocks.registry().holder(this.key).isPresent();
 	}
 
-	/** A report would be logged on another thread. */
+	/** Waits briefly, because leaks are logged asynchronously. */
 	private void assertNoLeakIsLogged(CapturedOutput output) {
 		this.testLocks.advance(LEAK_DELAY);
 		await().pollDelay(Duration.ofMillis(50)).untilAsserted(() -> assertThat(output).doesNotContain(this.key));
@@ -293,7 +293,7 @@ class CurrentRequestTests {
 		@GetMapping("/")
 		void handle(HttpServletResponse response) throws IOException {
 			Stage.CONTROLLER.run();
-			this.bean.use(); // Its destruction callback follows that of dlock.
+			this.bean.use(); // Registers its destruction callback after dlock's.
 			response.sendError(HttpServletResponse.SC_CONFLICT);
 		}
 

@@ -184,7 +184,9 @@ abstract class ConnectionSet implements AutoCloseable {
 	abstract <T> CompletableFuture<T> sendOnBarrierConnection(String lockKey,
 			Function<StatefulRedisConnection<String, String>, CompletableFuture<T>> command);
 
-	/** Returns the sender for all commands on a connection that callers use. */
+	/**
+	 * Returns the sender that keeps virtual threads from contending for Lettuce's locks.
+	 */
 	final SerialSender sender() {
 		return this.sender;
 	}

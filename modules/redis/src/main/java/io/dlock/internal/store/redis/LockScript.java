@@ -35,7 +35,7 @@ enum LockScript {
 
 	/**
 	 * Runs the script by its digest, and sends the source if Redis has not cached it.
-	 * @param resender sends the source
+	 * @param resender sends the fallback {@code EVAL} command
 	 */
 	CompletableFuture<List<Object>> run(RedisScriptingAsyncCommands<String, String> commands,
 			Function<Supplier<CompletableFuture<List<Object>>>, CompletableFuture<List<Object>>> resender,

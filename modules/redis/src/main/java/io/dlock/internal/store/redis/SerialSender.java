@@ -63,8 +63,9 @@ final class SerialSender {
 	}
 
 	/**
-	 * Sends a command on a connection that platform threads use concurrently, such as the
-	 * one for {@code WAIT}. A virtual thread leaves the command to the executor.
+	 * Sends a command on a connection that only platform threads may use, such as the one
+	 * for {@code WAIT}. Unlike {@link #send}, this defers only the commands of virtual
+	 * threads.
 	 */
 	<T> CompletableFuture<T> sendFromPlatformThread(Supplier<CompletableFuture<T>> command) {
 		return Blocking.isVirtualThread() ? sendLater(command) : command.get();

@@ -108,7 +108,7 @@ class SerialSenderTests {
 	}
 
 	@Test
-	void sendFromPlatformThreadDefersOnlyCommandOfVirtualThread() throws InterruptedException {
+	void sendFromPlatformThreadDefersOnlyWhenCallerIsVirtual() throws InterruptedException {
 		runOnVirtualThread(() -> assertThat(this.sender.sendFromPlatformThread(() -> record("virtual"))).isNotDone());
 		assertThat(this.sender.sendFromPlatformThread(() -> record("platform"))).isDone();
 		this.tasks.forEach(Runnable::run);

@@ -26,8 +26,8 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 /**
- * Tests that a virtual thread never competes for the lock of a Lettuce connection. It
- * would give up its carrier while the commands of all other callers wait for its own.
+ * Tests that a virtual thread never competes for the lock of a Lettuce connection.
+ * Otherwise, it could lose its carrier and delay the commands of all other callers.
  */
 @EnabledIf(value = "io.dlock.testing.RedisServer#isAvailable", disabledReason = RedisServer.NOT_AVAILABLE)
 @Tag("pinning")
@@ -79,8 +79,8 @@ class VirtualCallerTests extends RedisTestSupport {
 		this.caller.join();
 		this.senders.clear();
 		this.server.cli("SCRIPT", "FLUSH");
-		this.server.cli("CLIENT", "PAUSE", "100"); // The response finds the callback
-													// attached.
+		// Delay the response until the callback has been attached.
+		this.server.cli("CLIENT", "PAUSE", "100");
 		this.client.describe(KEY);
 		assertThat(this.senders).hasSize(2).noneMatch(FastThreadLocalThread.class::isInstance);
 	}

@@ -77,7 +77,10 @@ final class SentinelPoller {
 
 	private final Consumer<MasterState> onState;
 
-	/** Has a permit while an early poll is pending. Releasing one takes no lock. */
+	/**
+	 * Holds a permit while an early poll is pending. Unlike a blocking queue, a semaphore
+	 * can be signaled without a lock.
+	 */
 	private final Semaphore earlyPoll = new Semaphore(0);
 
 	private final Thread thread = StoreTimer.newThread("dlock-sentinel", this::run);
