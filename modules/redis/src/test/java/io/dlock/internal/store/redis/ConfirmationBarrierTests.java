@@ -6,11 +6,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 import io.dlock.internal.store.AcquireResult;
+import io.dlock.internal.store.Blocking;
 import io.dlock.internal.store.Handover;
 import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.RenewResult;
@@ -21,6 +23,9 @@ import io.dlock.testing.RedisDocumentation;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.TcpProxy;
 import io.dlock.testing.TestConnectionFactories;
+import io.dlock.testing.VirtualThreads;
+import io.lettuce.core.event.command.CommandListener;
+import io.lettuce.core.event.command.CommandStartedEvent;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -31,10 +36,12 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 /**
  * Tests for {@link ConfirmationBarrier}. Three proxies stand in for the sentinels. They
@@ -55,6 +62,8 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 	private List<TcpProxy> sentinels = List.of();
 
 	private boolean documentedUser;
+
+	private @Nullable CommandListener commandListener;
 
 	private Duration commandTimeout = TestConnectionFactories.COMMAND_TIMEOUT;
 
@@ -407,6 +416,27 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 		this.sentinels.subList(0, count).forEach(TcpProxy::pause);
 	}
 
+	/** A claim asks the replicas before it is sent, on the caller's behalf. */
+	@Test
+	void virtualThreadDoesNotUseBarrierConnection() throws InterruptedException {
+		assumeTrue(VirtualThreads.isSupported(), "Requires virtual threads: use JDK 21 or later");
+		List<String> sentByCaller = new CopyOnWriteArrayList<>();
+		this.commandListener = new CommandListener() {
+
+			@Override
+			public void commandStarted(CommandStartedEvent event) {
+				if (Blocking.isVirtualThread()) {
+					sentByCaller.add(event.getCommand().getType().toString());
+				}
+			}
+
+		};
+		StoreClient client = startWithReplica();
+		VirtualThreads.start(() -> client.tryAcquireWithMetadata(KEY, 1, 0, "claim")).join();
+		assertThat(client.holder(KEY)).isPresent();
+		assertThat(sentByCaller).doesNotContain("PUBLISH", "WAIT");
+	}
+
 	private StoreClient startWithReplica() {
 		startReplica();
 		startSentinels();
@@ -434,8 +464,12 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 			listed.setPassword("secret");
 		}
 		this.sentinels.subList(0, listedSentinels).forEach((proxy) -> listed.sentinel("127.0.0.1", proxy.port()));
+		LettuceConnectionFactory factory = closeAfterTest(TestConnectionFactories.to(listed, this.commandTimeout));
+		if (this.commandListener != null) {
+			factory.getRequiredNativeClient().addListener(this.commandListener);
+		}
 		return StoreClient.start(id,
-				store(closeAfterTest(TestConnectionFactories.to(listed, this.commandTimeout)),
+				store(factory,
 						RedisStoreFixture.settings()
 							.minAcks(minAcks)
 							.ackTimeout(this.ackTimeout)
