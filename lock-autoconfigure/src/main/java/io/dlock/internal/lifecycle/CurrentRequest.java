@@ -19,7 +19,7 @@ import org.springframework.web.context.request.RequestContextHolder;
  */
 public final class CurrentRequest implements Function<Consumer<Object>, @Nullable Object> {
 
-	private static final String ATTRIBUTE = CurrentRequest.class.getName();
+	private static final int SCOPE = RequestAttributes.SCOPE_REQUEST;
 
 	/** Registers at most one callback per scope and thread, replacing any earlier one. */
 	@Override
@@ -28,12 +28,15 @@ public final class CurrentRequest implements Function<Consumer<Object>, @Nullabl
 		if (scope == null) {
 			return null;
 		}
+		// One per thread, because a task decorator can share a scope between threads.
+		String name = CurrentRequest.class.getName() + "." + Thread.currentThread().getId();
 		try {
-			Object id = Objects.requireNonNullElseGet(scope.getAttribute(ATTRIBUTE, RequestAttributes.SCOPE_REQUEST),
-					Object::new);
-			scope.setAttribute(ATTRIBUTE, id, RequestAttributes.SCOPE_REQUEST);
-			scope.registerDestructionCallback(ATTRIBUTE + "." + Thread.currentThread().getId(),
-					() -> onScopeEnd.accept(id), RequestAttributes.SCOPE_REQUEST);
+			Object id = Objects.requireNonNullElseGet(scope.getAttribute(name, SCOPE), Object::new);
+			scope.setAttribute(name, id, SCOPE);
+			scope.registerDestructionCallback(name, () -> {
+				scope.setAttribute(name, id, SCOPE); // An include removes its attributes.
+				onScopeEnd.accept(id);
+			}, SCOPE);
 			return id;
 		}
 		catch (RuntimeException ex) {

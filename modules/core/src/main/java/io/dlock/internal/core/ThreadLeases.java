@@ -299,9 +299,10 @@ final class ThreadLeases {
 		Holds holds = this.threadHolds.get();
 		holds.detached.addAll(holds.removeAll(holds.locked.values(), (hold) -> hold.unitOfWork() == unitOfWork));
 		// If there is an enclosing scope, this method is called again when it ends.
-		if (!holds.detached.isEmpty() && currentUnitOfWork() != unitOfWork) {
-			holds.detached.forEach((hold) -> hold.lease().schedule(LEAK_DELAY, hold.handle()::reportLeak));
-		}
+		Object enclosing = holds.detached.isEmpty() ? null : currentUnitOfWork();
+		holds.detached.stream()
+			.filter((hold) -> hold.unitOfWork() != enclosing)
+			.forEach((hold) -> hold.lease().schedule(LEAK_DELAY, hold.handle()::reportLeak));
 	}
 
 	/**

@@ -8,6 +8,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.Supplier;
 
 import io.dlock.DistributedLock;
 import io.dlock.LockLostException;
@@ -45,6 +46,7 @@ import org.springframework.web.client.RestClient;
 import org.springframework.web.context.annotation.RequestScope;
 import org.springframework.web.context.request.RequestAttributes;
 import org.springframework.web.context.request.RequestContextHolder;
+import org.springframework.web.context.request.ServletRequestAttributes;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -166,6 +168,35 @@ class CurrentRequestTests {
 		request(Map.of(stage,
 				() -> assertThatExceptionOfType(IllegalMonitorStateException.class).isThrownBy(this.lock::unlock)));
 		assertThat(isHeld()).isTrue();
+	}
+
+	/** The end of an include removes the request attributes that it has added. */
+	@Test
+	void lockAcquiredInIncludeCanBeUnlockedLater() {
+		request(Map.of(Stage.CONTROLLER, () -> {
+			actions.put(Stage.CONTROLLER, this.lock::lock);
+			ServletRequestAttributes scope = (ServletRequestAttributes) RequestContextHolder.getRequestAttributes();
+			assertThatNoException().isThrownBy(() -> scope.getRequest()
+				.getRequestDispatcher("/")
+				.include(scope.getRequest(), scope.getResponse()));
+			this.lock.unlock();
+		}));
+		assertThat(isHeld()).isFalse();
+	}
+
+	/** With a shared identity, each thread could overwrite that of the other. */
+	@Test
+	void threadsThatShareScopeHaveSeparateIdentities() {
+		request(Map.of(Stage.CONTROLLER, () -> {
+			RequestAttributes scope = RequestContextHolder.getRequestAttributes();
+			Supplier<Object> identity = () -> {
+				RequestContextHolder.setRequestAttributes(scope);
+				return new CurrentRequest().apply((id) -> {
+				});
+			};
+			assertThat(identity.get()).isSameAs(identity.get())
+				.isNotSameAs(CompletableFuture.supplyAsync(identity, ThreadPerTask.EXECUTOR).join());
+		}));
 	}
 
 	/** A task decorator may pass the scope to a thread that outlives the request. */
