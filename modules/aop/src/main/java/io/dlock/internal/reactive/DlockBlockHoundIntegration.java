@@ -13,8 +13,9 @@ public final class DlockBlockHoundIntegration implements BlockHoundIntegration {
 
 	@Override
 	public void applyTo(BlockHound.Builder builder) {
-		// Starting a thread.
-		builder.allowBlockingCallsInside("java.util.concurrent.ThreadPoolExecutor", "addWorker")
+		builder.allowBlockingCallsInside("io.dlock.internal.core.DeferredActions", "lockState")
+			// Starting a thread.
+			.allowBlockingCallsInside("java.util.concurrent.ThreadPoolExecutor", "addWorker")
 			// Scheduling or cancelling a TestLocks timeout or a job retry.
 			.allowBlockingCallsInside(DELAYED_WORK_QUEUE, "offer")
 			.allowBlockingCallsInside(DELAYED_WORK_QUEUE, "remove")

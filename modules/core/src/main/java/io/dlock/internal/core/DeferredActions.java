@@ -3,8 +3,11 @@ package io.dlock.internal.core;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
+
+import io.dlock.internal.store.Blocking;
 
 /**
  * A lock with a queue of actions that run only after it has been released. The actions
@@ -17,12 +20,24 @@ import java.util.function.Supplier;
  */
 final class DeferredActions {
 
+	private static final long POLL_INTERVAL_NANOS = 20_000;
+
 	/**
-	 * A monitor, so that a waiting virtual thread keeps its carrier before JDK 24. A
-	 * {@link ReentrantLock} wakes only its first waiter. If that is an unmounted virtual
-	 * thread and the pinned callers behind it occupy all carriers, it never runs.
+	 * Threads queue for a monitor, so that a virtual thread keeps its carrier before JDK
+	 * 24. A {@link ReentrantLock} wakes only its first waiter. If that is an unmounted
+	 * virtual thread and the pinned callers behind it occupy all carriers, it never runs.
 	 */
-	private final Object stateLock = new Object();
+	private final Object platformThreads = new Object();
+
+	/**
+	 * As of JDK 24, a monitor's first waiter can be unmounted too, for seconds in a
+	 * burst. Virtual threads then queue separately, so that they do not delay the timer
+	 * and the store's responses.
+	 */
+	private final Object virtualThreads = (Runtime.version().feature() >= 24) ? new Object() : this.platformThreads;
+
+	/** Only the owners of the two monitors compete for this lock, and neither queues. */
+	private final ReentrantLock stateLock = new ReentrantLock();
 
 	/** Held by the thread that is running the actions. No thread waits for it. */
 	private final ReentrantLock drainLock = new ReentrantLock();
@@ -34,24 +49,41 @@ final class DeferredActions {
 
 	/** Runs an operation under the lock, and then the actions. Calls may be nested. */
 	<T> T withLock(Supplier<T> operation) {
-		if (Thread.holdsLock(this.stateLock)) {
+		if (this.stateLock.isHeldByCurrentThread()) {
 			return operation.get();
 		}
 		try {
-			synchronized (this.stateLock) {
+			synchronized (Blocking.isVirtualThread() ? this.virtualThreads : this.platformThreads) {
+				lockState();
 				try {
 					return operation.get();
 				}
 				finally {
-					// Queued before unlocking, which keeps the operations in order.
-					while (!this.staged.isEmpty()) {
-						this.actions.add(this.staged.remove());
-					}
+					unlockState();
 				}
 			}
 		}
 		finally {
 			drain();
+		}
+	}
+
+	/** A separate method, so that BlockHound can allow this wait and nothing else. */
+	private void lockState() {
+		while (!this.stateLock.tryLock()) {
+			LockSupport.parkNanos(POLL_INTERVAL_NANOS);
+		}
+	}
+
+	/** Queues the staged actions before unlocking, which keeps operations in order. */
+	private void unlockState() {
+		try {
+			while (!this.staged.isEmpty()) {
+				this.actions.add(this.staged.remove());
+			}
+		}
+		finally {
+			this.stateLock.unlock();
 		}
 	}
 

@@ -3,9 +3,14 @@ package io.dlock.internal.core;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 import io.dlock.testing.ThreadPerTask;
+import io.dlock.testing.VirtualThreads;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledForJreRange;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
@@ -58,6 +63,38 @@ class DeferredActionsTests {
 			throw new IllegalStateException();
 		}));
 		assertThat(this.steps).containsExactly("action");
+	}
+
+	@Test
+	@Tag("slow") // Not slow, but that CI stage uses JDK 25 with its default locking.
+	@EnabledForJreRange(minVersion = 24, disabledReason = "Requires JDK 24 or later")
+	void platformThreadDoesNotWaitBehindVirtualThreadWithoutCarrier() {
+		Semaphore busyCarriers = new Semaphore(0);
+		AtomicBoolean ended = new AtomicBoolean();
+		Thread platform = new Thread(() -> defer("platform"));
+		try {
+			this.guard.withLock(() -> {
+				Thread virtual = VirtualThreads.start(() -> defer("virtual"));
+				await().until(() -> virtual.getState() != Thread.State.RUNNABLE);
+				int carriers = Runtime.getRuntime().availableProcessors();
+				for (int i = 0; i < carriers; i++) {
+					VirtualThreads.start(() -> {
+						busyCarriers.release();
+						while (!ended.get()) {
+							Thread.onSpinWait();
+						}
+					});
+				}
+				busyCarriers.acquireUninterruptibly(carriers);
+				platform.start();
+				await().until(() -> platform.getState() != Thread.State.RUNNABLE);
+				return true;
+			});
+			await().until(() -> this.steps.contains("platform"));
+		}
+		finally {
+			ended.set(true);
+		}
 	}
 
 	private boolean defer(String step) {

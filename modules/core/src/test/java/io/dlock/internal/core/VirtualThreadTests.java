@@ -177,7 +177,8 @@ class VirtualThreadTests {
 		List<Thread> pinned = Stream.generate(() -> VirtualThreads.start(() -> VirtualThreads.runPinned(call)))
 			.limit(CARRIERS)
 			.toList();
-		int freeCarriers = (first.getState() == Thread.State.BLOCKED) ? CARRIERS - 1 : CARRIERS;
+		// Unless the first caller waits in a lock's queue, it may have kept its carrier.
+		int freeCarriers = (first.getState() == Thread.State.WAITING) ? CARRIERS : CARRIERS - 1;
 		await().until(() -> pinned.stream().filter(VirtualThreadTests::isWaiting).count() >= freeCarriers);
 		timer.stall.release(Integer.MAX_VALUE);
 		assertThat(done.await(20, TimeUnit.SECONDS)).as("all calls have returned").isTrue();
@@ -185,7 +186,7 @@ class VirtualThreadTests {
 	}
 
 	private static boolean isWaiting(Thread thread) {
-		return thread.getState() == Thread.State.WAITING || thread.getState() == Thread.State.BLOCKED;
+		return thread.getState() != Thread.State.RUNNABLE;
 	}
 
 	/** A pool adds a worker under a lock, which the timer and store threads also need. */
