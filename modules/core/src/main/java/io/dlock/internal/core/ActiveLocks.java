@@ -247,7 +247,7 @@ final class ActiveLocks implements LockStateMachine.Owner {
 
 	@Override
 	public boolean rejects(Waiter waiter) {
-		return isClosed() || this.rejectedWaiters.test(waiter);
+		return isClosed() || (waiter.isClaim() && !isRunning()) || this.rejectedWaiters.test(waiter);
 	}
 
 	void cancelWaiters(Predicate<Waiter> filter) {

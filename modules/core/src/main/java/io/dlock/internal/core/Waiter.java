@@ -137,6 +137,11 @@ final class Waiter {
 		return this.definition.kind() == LockKind.LEADERSHIP;
 	}
 
+	/** Returns whether the store records the start of a job together with the grant. */
+	boolean isClaim() {
+		return this.definition.metadata() != null;
+	}
+
 	LeaseDefinition definition() {
 		return this.definition;
 	}
