@@ -236,7 +236,9 @@ public final class JobStateRepository {
 			Blocking.join(registry().writeMetadata(key, JobMetadata.pause(job, changed)));
 			this.pauses.merge(job.id(), changed, JobPause::latest);
 		}
-		invalidatePendingClaims(job, key);
+		if (paused) {
+			invalidatePendingClaims(job, key);
+		}
 	}
 
 	/**
@@ -250,7 +252,7 @@ public final class JobStateRepository {
 		if (!history.isLockedByLatest(state.lock().holder())) {
 			// Tokens follow the store's clock, so this also exceeds any lost token.
 			long nowMicros = ChronoUnit.MICROS.between(Instant.EPOCH, state.now());
-			long token = Math.max(history.writerToken() + 1, nowMicros);
+			long token = Math.max(state.readToken() + 1, nowMicros);
 			JobHistory raised = new JobHistory(token, history.executions());
 			Blocking.join(registry().writeMetadata(key, JobMetadata.history(job, raised)));
 		}
