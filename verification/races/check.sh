@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Searches the engine for races. See README.md.
+# Searches the engine and jobs for races. See README.md.
 #
 #   check.sh [schedules per scenario] [class or class#method]
 set -euo pipefail

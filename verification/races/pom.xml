@@ -12,7 +12,7 @@
 	</parent>
 	<artifactId>races</artifactId>
 	<name>dlock races</name>
-	<description>Searches the lease engine for races under a controlled thread scheduler</description>
+	<description>Searches the lease engine and jobs for races under a controlled thread scheduler</description>
 
 	<properties>
 		<maven.install.skip>true</maven.install.skip>
@@ -32,6 +32,12 @@
 			<artifactId>dlock-core</artifactId>
 			<version>${project.version}</version>
 			<type>test-jar</type>
+			<scope>test</scope>
+		</dependency>
+		<dependency>
+			<groupId>io.dlock</groupId>
+			<artifactId>dlock-jobs</artifactId>
+			<version>${project.version}</version>
 			<scope>test</scope>
 		</dependency>
 		<dependency>
