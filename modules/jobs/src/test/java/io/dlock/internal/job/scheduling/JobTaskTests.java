@@ -90,6 +90,17 @@ class JobTaskTests {
 		assertThat(hoursUntilChecks()).containsExactly(1L, 24L);
 	}
 
+	/** Only a poll schedules a check for the time at which a crash is presumed. */
+	@Test
+	void pollDoesNotRelyOnEarlierCheck() throws Exception {
+		this.scheduler.submit(() -> {
+			this.task.scheduleCheck(Duration.ofSeconds(1));
+			this.task.schedulePolledCheckIfSoon(Instant.EPOCH.plusSeconds(2), Instant.EPOCH);
+			assertThat(hoursUntilChecks()).hasSize(2);
+			assertThat(this.task.acceptsPolling()).isFalse();
+		}).get();
+	}
+
 	/** During an outage, every firing blocks the scheduler and requests a check. */
 	@Test
 	void checksDoNotPileUpWhileSchedulerIsBusy() throws Exception {
