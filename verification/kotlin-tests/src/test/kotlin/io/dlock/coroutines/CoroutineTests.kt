@@ -26,6 +26,7 @@ import kotlinx.coroutines.flow.first
 import kotlinx.coroutines.flow.flow
 import kotlinx.coroutines.flow.flowOf
 import kotlinx.coroutines.flow.toList
+import kotlinx.coroutines.isActive
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingle
 import kotlinx.coroutines.reactor.awaitSingleOrNull
@@ -113,6 +114,19 @@ class CoroutineTests @Autowired constructor(
         assertThat(failureOf { service.withoutWaiting("a") }).isInstanceOf(LockTimeoutException::class.java)
         proceed.complete(Unit)
         assertThat(finished.await()).isTrue()
+    }
+
+    @Test
+    fun lossCancelsBlockingFlow() = test {
+        val cancelled = CompletableDeferred<Unit>()
+        val rows = service.endless("a") {
+            val producer = currentCoroutineContext()
+            (locks as InternalRegistry).revoke(locks.holder("a").get(), null)
+            await().until { !producer.isActive }
+            cancelled.complete(Unit)
+        }
+        assertThat(failureOf { rows.toList() }).isInstanceOf(LockLostException::class.java)
+        eventually { cancelled.isCompleted }
     }
 
     @Test

@@ -51,6 +51,12 @@ public final class LockedSubscription<T> {
 	private final LockedWork.Factory<T> factory;
 
 	/** Buffers the subscriber's demand until the work has been subscribed to. */
+	private final Operators.DeferredSubscription demand = new Operators.DeferredSubscription();
+
+	/**
+	 * Cancels the work, at most once. {@link #demand} would delay a cancellation until
+	 * its buffered request has returned, and synchronous work runs inside that request.
+	 */
 	private final Operators.DeferredSubscription upstream = new Operators.DeferredSubscription();
 
 	/** Completes when the subscriber cancels. */
@@ -79,7 +85,7 @@ public final class LockedSubscription<T> {
 		this.factory = factory;
 		this.caller = SubscriberContext.call(sink.contextView());
 		this.transaction = SubscriberContext.transaction(sink.contextView());
-		sink.onRequest(this.upstream::request).onCancel(() -> this.cancelled.complete(null));
+		sink.onRequest(this.demand::request).onCancel(() -> this.cancelled.complete(null));
 	}
 
 	/** Returns a publisher that runs the work under a lock for each subscription. */
@@ -235,7 +241,7 @@ public final class LockedSubscription<T> {
 		}
 		else {
 			// The work finishes without its subscriber, whose demand it may be awaiting.
-			this.upstream.request(Long.MAX_VALUE);
+			this.demand.request(Long.MAX_VALUE);
 		}
 	}
 
@@ -264,6 +270,7 @@ public final class LockedSubscription<T> {
 		@Override
 		protected void hookOnSubscribe(Subscription subscription) {
 			LockedSubscription.this.upstream.set(subscription);
+			LockedSubscription.this.demand.set(LockedSubscription.this.upstream);
 		}
 
 		@Override

@@ -83,6 +83,16 @@ class ReactiveJobTests {
 	}
 
 	@Test
+	void synchronousExecutionCanBeCancelled() {
+		start(SynchronousJob.class);
+		await().until(() -> this.work.result.getNumberOfDependents() > 0);
+		assertThat(this.jobs.cancel("job", "operator")).isTrue();
+		await().untilTrue(this.work.cancelled);
+		this.work.result.complete(null);
+		awaitLatest(State.CANCELLED);
+	}
+
+	@Test
 	void failedExecutionIsRetriedForSameScheduledTime() {
 		start(FailingJob.class);
 		awaitLatest(State.SUCCEEDED);
@@ -331,6 +341,21 @@ class ReactiveJobTests {
 		@Bean
 		UnnamedJob second() {
 			return new UnnamedJob();
+		}
+
+	}
+
+	static class SynchronousJob {
+
+		@Autowired
+		private Work work;
+
+		@SingletonJob("job")
+		@Scheduled(fixedRateString = "1h")
+		Flux<Integer> run() {
+			return Flux.range(1, 100)
+				.doOnNext((row) -> this.work.result.join())
+				.doOnCancel(() -> this.work.cancelled.set(true));
 		}
 
 	}
