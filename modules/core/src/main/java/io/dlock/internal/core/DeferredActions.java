@@ -70,8 +70,14 @@ final class DeferredActions {
 
 	/** A separate method, so that BlockHound can allow this wait and nothing else. */
 	private void lockState() {
+		boolean interrupted = false;
 		while (!this.stateLock.tryLock()) {
+			// An interrupted thread cannot park, and the owner may need its carrier.
+			interrupted |= Thread.interrupted();
 			LockSupport.parkNanos(POLL_INTERVAL_NANOS);
+		}
+		if (interrupted) {
+			Thread.currentThread().interrupt();
 		}
 	}
 

@@ -5,12 +5,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.Lock;
 
 import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.VirtualThreads;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledForJreRange;
+
+import org.springframework.test.util.ReflectionTestUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
@@ -63,6 +66,26 @@ class DeferredActionsTests {
 			throw new IllegalStateException();
 		}));
 		assertThat(this.steps).containsExactly("action");
+	}
+
+	/** An interrupted thread cannot park, so it would keep the owner's carrier. */
+	@Test
+	void interruptIsClearedDuringWaitAndThenRestored() {
+		// Stands in for the owner of the other monitor, which requires JDK 24.
+		Lock stateLock = (Lock) ReflectionTestUtils.getField(this.guard, "stateLock");
+		CompletableFuture<Boolean> interrupted = new CompletableFuture<>();
+		Thread waiter = new Thread(() -> interrupted.complete(this.guard.withLock(Thread::interrupted)));
+		stateLock.lock();
+		try {
+			waiter.start();
+			waiter.interrupt();
+			await().until(() -> !waiter.isInterrupted());
+			assertThat(interrupted).isNotDone();
+		}
+		finally {
+			stateLock.unlock();
+		}
+		assertThat(interrupted.join()).isTrue();
 	}
 
 	@Test
