@@ -9,6 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -297,11 +298,11 @@ final class ThreadLeases {
 
 	private void onScopeEnded(Object unitOfWork) {
 		Holds holds = this.threadHolds.get();
-		holds.detached.addAll(holds.removeAll(holds.locked.values(), (hold) -> hold.unitOfWork() == unitOfWork));
+		holds.detached.addAll(holds.removeAll(holds.locked.values(), (hold) -> unitOfWork.equals(hold.unitOfWork())));
 		// If there is an enclosing scope, this method is called again when it ends.
 		Object enclosing = holds.detached.isEmpty() ? null : currentUnitOfWork();
 		holds.detached.stream()
-			.filter((hold) -> hold.unitOfWork() != enclosing)
+			.filter((hold) -> !Objects.equals(hold.unitOfWork(), enclosing))
 			.forEach((hold) -> hold.lease().schedule(LEAK_DELAY, hold.handle()::reportLeak));
 	}
 
@@ -315,7 +316,7 @@ final class ThreadLeases {
 		Object current = holds.detached.isEmpty() ? null : currentUnitOfWork();
 		while (current != null && !holds.detached.isEmpty()) {
 			Hold hold = holds.detached.remove();
-			if (hold.unitOfWork() == current) {
+			if (current.equals(hold.unitOfWork())) {
 				holds.attach(hold);
 			}
 			else {

@@ -2,12 +2,14 @@ package io.dlock.internal.lifecycle;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 import io.dlock.DistributedLock;
@@ -19,6 +21,8 @@ import jakarta.servlet.DispatcherType;
 import jakarta.servlet.Filter;
 import jakarta.servlet.ServletRequestEvent;
 import jakarta.servlet.ServletRequestListener;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletRequestWrapper;
 import jakarta.servlet.http.HttpServletResponse;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
@@ -31,6 +35,7 @@ import org.junit.jupiter.params.provider.EnumSource.Mode;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.boot.web.servlet.FilterRegistrationBean;
@@ -38,8 +43,11 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.core.Ordered;
+import org.springframework.core.OverridingClassLoader;
+import org.springframework.mock.web.MockHttpServletRequest;
 import org.springframework.security.config.annotation.web.builders.HttpSecurity;
 import org.springframework.security.web.SecurityFilterChain;
+import org.springframework.test.util.ReflectionTestUtils;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.client.RestClient;
@@ -52,6 +60,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.awaitility.Awaitility.await;
+import static org.mockito.BDDMockito.given;
+import static org.mockito.Mockito.mock;
 
 /**
  * Tests for {@link CurrentRequest}, with a server that handles all requests on one
@@ -170,7 +180,6 @@ class CurrentRequestTests {
 		assertThat(isHeld()).isTrue();
 	}
 
-	/** The end of an include removes the request attributes that it has added. */
 	@Test
 	void lockAcquiredInIncludeCanBeUnlockedLater() {
 		request(Map.of(Stage.CONTROLLER, () -> {
@@ -184,9 +193,8 @@ class CurrentRequestTests {
 		assertThat(isHeld()).isFalse();
 	}
 
-	/** With a shared identity, each thread could overwrite that of the other. */
 	@Test
-	void threadsThatShareScopeHaveSeparateIdentities() {
+	void threadsThatShareScopeHaveSameIdentity() {
 		request(Map.of(Stage.CONTROLLER, () -> {
 			RequestAttributes scope = RequestContextHolder.getRequestAttributes();
 			Supplier<Object> identity = () -> {
@@ -194,8 +202,8 @@ class CurrentRequestTests {
 				return new CurrentRequest().apply((id) -> {
 				});
 			};
-			assertThat(identity.get()).isSameAs(identity.get())
-				.isNotSameAs(CompletableFuture.supplyAsync(identity, ThreadPerTask.EXECUTOR).join());
+			assertThat(identity.get()).isNotNull()
+				.isEqualTo(CompletableFuture.supplyAsync(identity, ThreadPerTask.EXECUTOR).join());
 		}));
 	}
 
@@ -209,6 +217,93 @@ class CurrentRequestTests {
 			this.lock.lock();
 			this.lock.unlock();
 		}, ThreadPerTask.EXECUTOR).join();
+	}
+
+	@Test
+	void lockWritesNoRequestAttribute() {
+		MockHttpServletRequest request = new MockHttpServletRequest();
+		runInScope(request, this.lock::lock);
+		runInScope(new HttpServletRequestWrapper(request), this.lock::unlock);
+		assertThat(Collections.list(request.getAttributeNames())).isEmpty();
+	}
+
+	@Test
+	void scopeOfWorkerCanOutliveRequest() {
+		MockHttpServletRequest request = new MockHttpServletRequest();
+		assertThatNoException().isThrownBy(() -> runInScope(request, () -> {
+			this.lock.lock();
+			request.close();
+			this.lock.unlock();
+		}));
+	}
+
+	@Test
+	void requestWithoutIdCannotReacquireLeakedLock() {
+		runInScope(new MockHttpServletRequest(), this.lock::lock);
+		runInScope(new MockHttpServletRequest(), () -> assertThat(this.lock.tryLock()).isFalse());
+	}
+
+	@Test
+	void recycledRequestCannotReacquireLeakedLock() {
+		HttpServletRequest request = mock();
+		given(request.getRequestId()).willReturn("1");
+		runInScope(request, this.lock::lock);
+		given(request.getRequestId()).willReturn("2");
+		runInScope(request, () -> assertThat(this.lock.tryLock()).isFalse());
+	}
+
+	@Test
+	void requestOfServlet5ContainerCanLock() {
+		HttpServletRequest request = mock();
+		given(request.getRequestId()).willThrow(NoSuchMethodError.class);
+		runInScope(request, this.lock::lock);
+		runInScope(request, this.lock::unlock);
+		assertThat(isHeld()).isFalse();
+	}
+
+	/** A RequestContextListener can leave such a scope on a container thread. */
+	@Test
+	void completedScopeHasNoIdentity() {
+		runInScope(new MockHttpServletRequest(), () -> {
+			((ServletRequestAttributes) RequestContextHolder.getRequestAttributes()).requestCompleted();
+			assertThat(new CurrentRequest().apply((id) -> {
+			})).isNull();
+		});
+	}
+
+	@Test
+	void customScopeIsIdentifiedWithoutServletApi() throws Exception {
+		ClassLoader loader = new OverridingClassLoader(new FilteredClassLoader("jakarta.servlet")) {
+
+			@Override
+			protected boolean isEligibleForOverriding(String name) {
+				return name.startsWith(CurrentRequest.class.getName())
+						|| name.equals(ServletRequestAttributes.class.getName());
+			}
+
+		};
+		Object resolver = loader.loadClass(CurrentRequest.class.getName()).getConstructor().newInstance();
+		Consumer<Object> callback = mock();
+		RequestContextHolder.setRequestAttributes(mock());
+		try {
+			assertThat(ReflectionTestUtils.<Object>invokeMethod(resolver, "apply", callback)).isNotNull();
+		}
+		finally {
+			RequestContextHolder.resetRequestAttributes();
+		}
+	}
+
+	/** Completes the scope while it is still current, as some task decorators do. */
+	private static void runInScope(HttpServletRequest request, Runnable action) {
+		ServletRequestAttributes scope = new ServletRequestAttributes(request);
+		RequestContextHolder.setRequestAttributes(scope);
+		try {
+			action.run();
+			scope.requestCompleted();
+		}
+		finally {
+			RequestContextHolder.resetRequestAttributes();
+		}
 	}
 
 	private boolean isHeld() {
