@@ -164,7 +164,8 @@ public final class TestLocks implements AutoCloseable {
 	 * Releases all locks, including those of the simulated instance, discards the job
 	 * history, resumes paused jobs and ends a simulated outage. Existing leases become
 	 * invalid. Executions that were due and pending retries are skipped, and a fixed rate
-	 * or delay counts from the reset.
+	 * or delay counts from the reset. Leaders are elected again, and this method waits up
+	 * to one second for their start listeners.
 	 */
 	public void reset() {
 		this.locks.reset();

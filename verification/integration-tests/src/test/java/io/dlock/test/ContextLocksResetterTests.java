@@ -1,16 +1,21 @@
 package io.dlock.test;
 
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.event.EventRecorder;
+import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.internal.testsupport.ContextLocksResetter;
+import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.testing.application.TestApplication;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.event.EventListener;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -32,6 +37,64 @@ class ContextLocksResetterTests {
 			assertThat(context.getBean(EventRecorder.class).events()).isNotEmpty()
 				.noneMatch(LockLostEvent.class::isInstance);
 		}
+	}
+
+	@Test
+	void resetWaitsForStartListeners() {
+		try (ConfigurableApplicationContext context = startLeader()) {
+			assertWaitsForStartListener(context, context.getBean(ContextLocksResetter.class)::reset);
+		}
+	}
+
+	@Test
+	void manualResetWaitsForStartListeners() {
+		try (ConfigurableApplicationContext context = startLeader()) {
+			assertWaitsForStartListener(context, context.getBean(TestLocks.class)::reset);
+		}
+	}
+
+	@Test
+	void resetDoesNotWaitForStartListenerThatHasFailed() {
+		try (ConfigurableApplicationContext context = startLeader()) {
+			context.getBean(Leader.class).result = CompletableFuture.failedFuture(new IllegalStateException());
+			context.getBean(ContextLocksResetter.class).reset();
+			await().until(context.getBean(InMemoryLocks.class).registry().whenLeadersStarted()::isDone);
+		}
+	}
+
+	/** The listener blocks, so the reset returns only because its wait is bounded. */
+	private static void assertWaitsForStartListener(ConfigurableApplicationContext context, Runnable reset) {
+		Leader leader = context.getBean(Leader.class);
+		leader.result = new CompletableFuture<>();
+		long start = System.nanoTime();
+		reset.run();
+		Duration elapsed = Duration.ofNanos(System.nanoTime() - start);
+		leader.result.complete(null);
+		assertThat(elapsed).isGreaterThanOrEqualTo(Duration.ofSeconds(1));
+		await().until(context.getBean(InMemoryLocks.class).registry().whenLeadersStarted()::isDone);
+		assertThat(leader.starts).hasValue(2);
+	}
+
+	private static ConfigurableApplicationContext startLeader() {
+		ConfigurableApplicationContext context = TestApplication
+			.builder(TestApplication.Application.class, Leader.class)
+			.run("--dlock.store=memory", "--dlock.leader-election.keys=imports");
+		await().until(() -> context.getBean(Leader.class).starts.get() == 1);
+		return context;
+	}
+
+	static class Leader {
+
+		final AtomicInteger starts = new AtomicInteger();
+
+		volatile CompletableFuture<Void> result = CompletableFuture.completedFuture(null);
+
+		@EventListener(LockAcquiredEvent.class)
+		void start() {
+			this.result.join();
+			this.starts.incrementAndGet();
+		}
+
 	}
 
 	static class Consumer {

@@ -79,6 +79,7 @@ public final class ContextLocksResetter {
 		this.lifecycle.ifAvailable(Lifecycle::start);
 		this.electionKeys.forEach(this.locks.registry()::joinElection);
 		this.workers.start();
+		this.locks.awaitLeaders();
 	}
 
 	private void stopWorkers() {

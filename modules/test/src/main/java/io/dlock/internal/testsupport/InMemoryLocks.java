@@ -3,6 +3,8 @@ package io.dlock.internal.testsupport;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 
 import io.dlock.Lease;
@@ -13,6 +15,7 @@ import io.dlock.internal.core.CallContext.JobAttempt;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.RegistrySettings;
+import io.dlock.internal.store.Blocking;
 
 /**
  * A {@link DefaultLockRegistry} on an in-memory store, with controls for the clock, the
@@ -22,6 +25,8 @@ import io.dlock.internal.core.RegistrySettings;
 public final class InMemoryLocks implements AutoCloseable {
 
 	private static final Duration STOP_TIMEOUT = Duration.ofSeconds(2);
+
+	private static final Duration LEADER_TIMEOUT = Duration.ofSeconds(1);
 
 	private final RegistrySettings settings;
 
@@ -123,6 +128,20 @@ public final class InMemoryLocks implements AutoCloseable {
 		this.resetListener.accept(this.store.now());
 		if (running) {
 			this.registry.start();
+			awaitLeaders();
+		}
+	}
+
+	/** Waits briefly for the start listeners of the leaders. */
+	void awaitLeaders() {
+		try {
+			Blocking.get(this.registry.whenLeadersStarted(), LEADER_TIMEOUT);
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+		}
+		catch (ExecutionException | TimeoutException ex) {
+			// A start listener may run for as long as its term lasts.
 		}
 	}
 
