@@ -138,7 +138,9 @@ public final class LockAttributeSource {
 	public LockAttribute parse(Method method, TargetBean bean) {
 		LockAnnotationParser parser = parserOf(method);
 		try {
-			return parser.parse(method, bean, this.resolver);
+			LockAttribute attribute = parser.parse(method, bean, this.resolver);
+			LockedMethodValidator.validateAsyncMode(method, beanFactory());
+			return attribute;
 		}
 		catch (InvalidLockAnnotationException ex) {
 			throw ex;

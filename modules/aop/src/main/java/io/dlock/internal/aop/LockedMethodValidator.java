@@ -16,9 +16,13 @@ import java.util.stream.Stream;
 import io.dlock.annotation.WithPermit;
 
 import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.factory.BeanFactory;
 import org.springframework.core.KotlinDetector;
 import org.springframework.core.ReactiveAdapterRegistry;
 import org.springframework.core.ResolvableType;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.scheduling.annotation.Async;
+import org.springframework.scheduling.config.TaskManagementConfigUtils;
 import org.springframework.util.Assert;
 
 /**
@@ -114,6 +118,19 @@ public final class LockedMethodValidator {
 							+ ". Remove @WithPermit,"
 							+ " and take a permit of LockRegistry.obtainSemaphore inside the work: " + example);
 		}
+	}
+
+	/**
+	 * Rejects a void method into which AspectJ weaves {@link Async}. The aspect runs
+	 * inside the proxy, so the lock would cover only the submission of the work.
+	 */
+	static void validateAsyncMode(Method method, BeanFactory beanFactory) {
+		boolean woven = beanFactory.containsBean(TaskManagementConfigUtils.ASYNC_EXECUTION_ASPECT_BEAN_NAME)
+				&& (AnnotatedElementUtils.hasAnnotation(method, Async.class)
+						|| AnnotatedElementUtils.hasAnnotation(method.getDeclaringClass(), Async.class));
+		Assert.state(!woven || method.getReturnType() != void.class, "With @EnableAsync in AspectJ mode, a void @Async"
+				+ " method would run after the release. Return a CompletableFuture (unless the method is @Scheduled),"
+				+ " or use proxy mode");
 	}
 
 	/** Whether the lock can be held until all work behind such a result is complete. */

@@ -48,6 +48,7 @@ import org.springframework.boot.env.RandomValuePropertySource;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.boot.test.util.TestPropertyValues;
+import org.springframework.context.annotation.AdviceMode;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.support.PropertySourcesPlaceholderConfigurer;
@@ -57,6 +58,8 @@ import org.springframework.data.domain.Page;
 import org.springframework.data.util.Streamable;
 import org.springframework.http.HttpEntity;
 import org.springframework.http.ResponseEntity;
+import org.springframework.scheduling.annotation.Async;
+import org.springframework.scheduling.annotation.EnableAsync;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.web.context.request.async.DeferredResult;
@@ -81,6 +84,19 @@ class InvalidAnnotationTests {
 	@ValueSource(classes = { PrivateJob.class, StaticJob.class, FinalJob.class, PackagePrivateElsewhere.class })
 	void startupWhenMethodCannotBeInterceptedFails(Class<?> type) {
 		assertRejected(type, type.getAnnotation(Reason.class).value());
+	}
+
+	@ParameterizedTest
+	@ValueSource(classes = { WovenLock.class, WovenPermit.class, WovenJob.class })
+	void startupWhenVoidMethodIsAsyncInAspectJModeFails(Class<?> type) {
+		assertThatExceptionOfType(BeanCreationException.class).isThrownBy(() -> start(type).close())
+			.withMessageContainingAll(type.getSimpleName() + ".work", "CompletableFuture", "proxy mode");
+	}
+
+	@ParameterizedTest
+	@ValueSource(classes = { WovenFuture.class, ProxiedAsync.class })
+	void startupWhenLockCoversAsyncWorkSucceeds(Class<?> type) {
+		assertThatNoException().isThrownBy(() -> start(type).close());
 	}
 
 	@Test
@@ -714,6 +730,61 @@ class InvalidAnnotationTests {
 		@PreDestroy
 		@SingletonJob
 		public void cleanUp() {
+		}
+
+	}
+
+	@EnableAsync(mode = AdviceMode.ASPECTJ)
+	static class WovenLock {
+
+		@Async
+		@WithLock("a")
+		void work() {
+		}
+
+	}
+
+	@Async
+	@EnableAsync(mode = AdviceMode.ASPECTJ)
+	static class WovenPermit {
+
+		@WithPermit(key = "a", permits = "1")
+		void work() {
+		}
+
+	}
+
+	@EnableAsync(mode = AdviceMode.ASPECTJ)
+	static class WovenJob {
+
+		@Async
+		@SingletonJob("a")
+		void work() {
+		}
+
+	}
+
+	@EnableAsync(mode = AdviceMode.ASPECTJ)
+	static class WovenFuture {
+
+		@Async
+		@WithLock("a")
+		CompletableFuture<Void> work() {
+			return CompletableFuture.completedFuture(null);
+		}
+
+		@WithLock("a")
+		void synchronous() {
+		}
+
+	}
+
+	@EnableAsync
+	static class ProxiedAsync {
+
+		@Async
+		@WithLock("a")
+		void work() {
 		}
 
 	}
