@@ -10,6 +10,7 @@ import io.dlock.LockKind;
 import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
+import io.dlock.annotation.WithLock;
 import io.dlock.event.EventRecorder;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.internal.actuate.DlockEndpoint;
@@ -52,6 +53,8 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.mock.env.MockEnvironment;
 import org.springframework.scheduling.TaskScheduler;
+import org.springframework.scheduling.annotation.EnableScheduling;
+import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.annotation.SchedulingConfigurer;
 import org.springframework.scheduling.config.ScheduledTaskRegistrar;
 import org.springframework.stereotype.Component;
@@ -69,6 +72,8 @@ import static org.mockito.Mockito.mockStatic;
 class StarterConventionsTests {
 
 	private static final String NOTHING_TO_LOCK = "nothing appears to acquire a lock";
+
+	private static final String EVERY_INSTANCE = "have no @SingletonJob, so they run on every instance";
 
 	private final ApplicationContextRunner runner = new ApplicationContextRunner()
 		.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class))
@@ -155,6 +160,27 @@ class StarterConventionsTests {
 		assertThat(output).doesNotContain(NOTHING_TO_LOCK);
 		run(List.of(listener));
 		assertThat(output).containsOnlyOnce(NOTHING_TO_LOCK);
+	}
+
+	@Test
+	void scheduledMethodWithLockGetsHint(CapturedOutput output) {
+		run(List.of(Scheduling.class, ScheduledLock.class));
+		assertThat(output).containsOnlyOnce(EVERY_INSTANCE)
+			.contains(ScheduledLock.class.getName() + ".sendDigest")
+			.doesNotContain("evictCache");
+	}
+
+	@Test
+	void scheduledMethodWithLockGetsOneHintIfApplicationHasJob(CapturedOutput output) {
+		run(List.of(Scheduling.class, ScheduledLock.class, Job.class));
+		assertThat(output).containsOnlyOnce(EVERY_INSTANCE);
+	}
+
+	@Test
+	void disabledScheduleGetsNoHint(CapturedOutput output) {
+		run(List.of(ScheduledLock.class));
+		run(List.of(Scheduling.class, ScheduledLock.class), "digest.cron=-");
+		assertThat(output).doesNotContain(EVERY_INSTANCE);
 	}
 
 	@Test
@@ -374,6 +400,29 @@ class StarterConventionsTests {
 	}
 
 	record TemplateUser(StringRedisTemplate template) {
+	}
+
+	@EnableScheduling
+	static class Scheduling {
+
+	}
+
+	static class ScheduledLock {
+
+		@WithLock("digest")
+		@Scheduled(cron = "${digest.cron:@yearly}")
+		@Scheduled(cron = "-")
+		void sendDigest() {
+		}
+
+		@Scheduled(cron = "@yearly")
+		void evictCache() {
+		}
+
+		@WithLock("#{#region}")
+		void evictCache(String region) {
+		}
+
 	}
 
 }

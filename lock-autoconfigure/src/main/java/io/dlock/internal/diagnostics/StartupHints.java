@@ -2,6 +2,9 @@ package io.dlock.internal.diagnostics;
 
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 import io.dlock.DistributedLock;
@@ -17,6 +20,7 @@ import io.dlock.event.LockFailedEvent;
 import io.dlock.event.LockListeningEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
+import io.dlock.internal.job.scheduling.JobSchedulingConfigurer;
 import io.dlock.internal.lifecycle.ApplicationBeans;
 import io.dlock.internal.lifecycle.LockEngine;
 import org.slf4j.Logger;
@@ -35,6 +39,8 @@ import org.springframework.context.event.ContextRefreshedEvent;
 import org.springframework.context.event.GenericApplicationListener;
 import org.springframework.context.support.AbstractApplicationContext;
 import org.springframework.core.ResolvableType;
+import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProcessor;
+import org.springframework.util.ClassUtils;
 
 /**
  * Logs hints about configurations that are valid but probably not what was intended.
@@ -159,10 +165,30 @@ public class StartupHints implements ApplicationListener<ContextRefreshedEvent> 
 				.info("The application listens for lock events, but nothing appears to acquire a lock, so none will be published."
 						+ " To elect a leader, set dlock.leader-election.keys. Otherwise, use LockRegistry or one of dlock's annotations");
 		}
+		reportScheduledLocks();
 		if (exitsAfterStartup() && (candidate || hasWorkers())) {
 			logger
 				.info("The application has leader elections or singleton workers, but no web server or other non-daemon thread,"
 						+ " so it will exit as soon as its main method returns. Set spring.main.keep-alive=true to keep it running");
+		}
+	}
+
+	/** If the application has jobs, {@code JobPoller} logs this hint instead. */
+	private void reportScheduledLocks() {
+		var scheduling = this.context.getBeanProvider(ScheduledAnnotationBeanPostProcessor.class).getIfUnique();
+		if (scheduling == null || this.context.getBean(JobSchedulingConfigurer.class).isEnabled()) {
+			return;
+		}
+		// A disabled schedule has no task. A task exposes only the name of its method.
+		Set<String> names = this.beans.scheduledMethodsWithLock()
+			.filter((method) -> scheduling.getScheduledTasks()
+				.stream()
+				.anyMatch((task) -> task.toString().endsWith("." + method.getName())))
+			.map(ClassUtils::getQualifiedMethodName)
+			.collect(Collectors.toCollection(TreeSet::new));
+		if (!names.isEmpty()) {
+			logger.info("These @Scheduled methods have no @SingletonJob, so they run on every instance: {}",
+					String.join(", ", names));
 		}
 	}
 

@@ -10,6 +10,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 import io.dlock.annotation.SingletonJob;
+import io.dlock.annotation.WithLock;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopProxyUtils;
@@ -18,6 +19,7 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.ResolvableType;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
+import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
@@ -49,13 +51,20 @@ public final class ApplicationBeans {
 			.toList();
 	}
 
+	/** Returns the scheduled {@link WithLock} methods that ShedLock does not protect. */
+	public Stream<Method> scheduledMethodsWithLock() {
+		return types().flatMap(ApplicationBeans::methods)
+			.filter((method) -> isAnnotated(method, WithLock.class.getName())
+					&& isAnnotated(method, Scheduled.class.getName()) && !isAnnotated(method, SCHEDULER_LOCK));
+	}
+
 	/** Returns whether a type has a method with one of the annotations. */
 	static boolean hasMethodAnnotatedWith(Class<?> type, String... annotationNames) {
 		return !isFrameworkClass(type.getName())
 				&& methods(type).anyMatch((method) -> isAnnotated(method, annotationNames));
 	}
 
-	private static boolean isAnnotated(Method method, String[] annotationNames) {
+	private static boolean isAnnotated(Method method, String... annotationNames) {
 		MergedAnnotations annotations = MergedAnnotations.from(method, SearchStrategy.TYPE_HIERARCHY);
 		return Stream.of(annotationNames).anyMatch(annotations::isPresent);
 	}
