@@ -63,6 +63,8 @@ final class ActiveLocks implements LockStateMachine.Owner {
 
 	private volatile Predicate<Waiter> rejectedWaiters = (waiter) -> false;
 
+	private volatile boolean claimsRejected;
+
 	ActiveLocks(StoreClient store, CommandQueue commands, OutageTracker outageTracker, ReleaseRetrier releaseRetrier,
 			Timer timer, EventPublisher events, ThreadLeases threadLeases) {
 		this.store = store;
@@ -239,6 +241,13 @@ final class ActiveLocks implements LockStateMachine.Owner {
 		cancelWaiters(this::rejects);
 	}
 
+	/**
+	 * Fails all future claims, whose jobs would start while beans are being destroyed.
+	 */
+	void rejectNewClaims() {
+		this.claimsRejected = true;
+	}
+
 	/** Fails the current and future waiters that match, replacing any earlier filter. */
 	void rejectWaiters(Predicate<Waiter> filter) {
 		this.rejectedWaiters = filter;
@@ -247,7 +256,7 @@ final class ActiveLocks implements LockStateMachine.Owner {
 
 	@Override
 	public boolean rejects(Waiter waiter) {
-		return isClosed() || (waiter.isClaim() && !isRunning()) || this.rejectedWaiters.test(waiter);
+		return isClosed() || (waiter.isClaim() && this.claimsRejected) || this.rejectedWaiters.test(waiter);
 	}
 
 	void cancelWaiters(Predicate<Waiter> filter) {

@@ -91,6 +91,21 @@ class ClaimShutdownTests {
 		assertThat(storedLock().holder()).isNull();
 	}
 
+	/** Without another instance, the execution would be missed. */
+	@Test
+	void firingThatSpringAwaitsCanStillClaim() {
+		this.store.claimResponse.complete(null);
+		this.runner.withBean(ThreadPoolTaskScheduler.class).withBean(BlockingJob.class).run((context) -> {
+			InternalRegistry registry = context.getBean(InternalRegistry.class);
+			await().until(this.store.reader::isDone);
+			Future<?> shutdown = CompletableFuture.runAsync(context::close, ThreadPerTask.EXECUTOR);
+			await().until(registry::isStopping);
+			this.store.readResponse.complete(null);
+			shutdown.get();
+		});
+		assertThat(this.journal.entries()).containsExactly("attempt 1", "destroyed");
+	}
+
 	/** Locks are available to destruction callbacks, but the job's beans may be gone. */
 	@Test
 	void firingThatResumesDuringDestructionClaimsNothing() {
