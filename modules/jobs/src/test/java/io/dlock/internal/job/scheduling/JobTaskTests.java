@@ -77,6 +77,22 @@ class JobTaskTests {
 	}
 
 	@Test
+	void hungCheckPreventsPollingOnlyUntilNextCheck() throws Exception {
+		CompletableFuture<Void> started = new CompletableFuture<>();
+		CompletableFuture<Void> resumed = new CompletableFuture<>();
+		this.firing = () -> {
+			started.complete(null);
+			resumed.join();
+		};
+		this.task.scheduleCheck(Duration.ZERO);
+		started.get();
+		this.task.scheduleCheck(HOUR);
+		boolean acceptsPolling = this.task.acceptsPolling();
+		resumed.complete(null);
+		assertThat(acceptsPolling).isTrue();
+	}
+
+	@Test
 	void laterCheckDoesNotReplaceEarlierOne() {
 		this.task.scheduleCheck(HOUR);
 		this.task.scheduleCheck(DAY);
