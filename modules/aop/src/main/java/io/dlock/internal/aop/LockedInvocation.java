@@ -308,7 +308,10 @@ public class LockedInvocation {
 	protected void onCompletion(@Nullable Throwable failure, @Nullable LossReason lossReason, boolean stopped) {
 	}
 
-	/** Returns the caller's result in place of a failure, or rethrows the failure. */
+	/**
+	 * Returns the caller's result in place of a failure, or rethrows the failure. Called
+	 * after the locks have been released.
+	 */
 	protected @Nullable Object recover(Throwable failure) throws Throwable {
 		throw failure;
 	}

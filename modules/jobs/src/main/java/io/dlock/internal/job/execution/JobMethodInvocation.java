@@ -89,9 +89,11 @@ final class JobMethodInvocation extends LockedInvocation {
 	/** Only the failure of the last attempt is propagated. Earlier ones are logged. */
 	@Override
 	protected @Nullable Object recover(Throwable failure) throws Throwable {
-		if (this.retryTime == null) {
+		Instant retryTime = this.retryTime;
+		if (retryTime == null) {
 			throw failure;
 		}
+		Objects.requireNonNull(this.claim).onReleased(retryTime);
 		return this.job.skippedResult();
 	}
 
