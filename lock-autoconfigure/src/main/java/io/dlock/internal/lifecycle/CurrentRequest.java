@@ -45,7 +45,7 @@ public final class CurrentRequest implements Function<Consumer<Object>, @Nullabl
 			return id;
 		}
 		catch (RuntimeException | LinkageError ex) {
-			// The request has completed, or has no ID because it predates Servlet 6.
+			// The request has completed, or the container predates Servlet 6.
 			return null;
 		}
 	}
@@ -58,9 +58,14 @@ public final class CurrentRequest implements Function<Consumer<Object>, @Nullabl
 			while (request instanceof ServletRequestWrapper wrapper) {
 				request = wrapper.getRequest();
 			}
-			// A container may reuse the object, whereas a mock request has no ID.
-			String id = request.getRequestId();
-			return StringUtils.hasLength(id) ? id : request;
+			try {
+				// Containers reuse request objects, so prefer the ID. A mock has none.
+				String id = request.getRequestId();
+				return StringUtils.hasLength(id) ? id : request;
+			}
+			catch (RuntimeException ex) {
+				return scope; // The scope of a task has outlived its request.
+			}
 		}
 
 	}

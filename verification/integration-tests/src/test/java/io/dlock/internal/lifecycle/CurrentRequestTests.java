@@ -252,6 +252,15 @@ class CurrentRequestTests {
 		runInScope(request, () -> assertThat(this.lock.tryLock()).isFalse());
 	}
 
+	/** Tomcat and Jetty do not reveal the ID of a request that they have recycled. */
+	@Test
+	void workerThatOutlivesRequestCannotReacquireLeakedLock() {
+		HttpServletRequest request = mock();
+		given(request.getRequestId()).willThrow(IllegalStateException.class);
+		runInScope(request, this.lock::lock);
+		runInScope(request, () -> assertThat(this.lock.tryLock()).isFalse());
+	}
+
 	@Test
 	void requestOfServlet5ContainerCanLock() {
 		HttpServletRequest request = mock();
