@@ -179,7 +179,7 @@ public class StartupHints implements ApplicationListener<ContextRefreshedEvent> 
 		if (scheduling == null || this.context.getBean(JobSchedulingConfigurer.class).isEnabled()) {
 			return;
 		}
-		// A disabled schedule has no task. A task exposes only the name of its method.
+		// A disabled schedule has no task.
 		Set<String> names = this.beans.scheduledMethodsWithLock()
 			.filter((method) -> scheduling.getScheduledTasks()
 				.stream()

@@ -54,7 +54,7 @@ class ContextLocksResetterTests {
 	}
 
 	@Test
-	void resetDoesNotWaitForStartListenerThatHasFailed() {
+	void startListenerThatFailsCountsAsReturned() {
 		try (ConfigurableApplicationContext context = startLeader()) {
 			context.getBean(Leader.class).result = CompletableFuture.failedFuture(new IllegalStateException());
 			context.getBean(ContextLocksResetter.class).reset();

@@ -128,9 +128,10 @@ public final class LockedMethodValidator {
 		boolean woven = beanFactory.containsBean(TaskManagementConfigUtils.ASYNC_EXECUTION_ASPECT_BEAN_NAME)
 				&& (AnnotatedElementUtils.hasAnnotation(method, Async.class)
 						|| AnnotatedElementUtils.hasAnnotation(method.getDeclaringClass(), Async.class));
-		Assert.state(!woven || method.getReturnType() != void.class, "With @EnableAsync in AspectJ mode, a void @Async"
-				+ " method would run after the release. Return a CompletableFuture (unless the method is @Scheduled),"
-				+ " or use proxy mode");
+		Assert.state(!woven || method.getReturnType() != void.class,
+				"With @EnableAsync in AspectJ mode, a void @Async"
+						+ " method would run after its lock or permit has been released. Return a CompletableFuture"
+						+ " (unless the method is @Scheduled), or use proxy mode");
 	}
 
 	/** Whether the lock can be held until all work behind such a result is complete. */

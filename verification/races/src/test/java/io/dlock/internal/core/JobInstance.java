@@ -94,7 +94,7 @@ final class JobInstance {
 		return this.claimer.repository().readAndRepair(job, Cluster.KEY);
 	}
 
-	/** Takes the steps of a closing context. */
+	/** Simulates closing the context. */
 	void stop() {
 		this.registry.drain();
 		this.scheduling.cancelChecks();

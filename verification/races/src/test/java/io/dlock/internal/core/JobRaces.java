@@ -102,7 +102,7 @@ class JobRaces {
 
 		private static final Duration STEP = JobInstance.RETRY_DELAY.plusMillis(100);
 
-		/** Less than the interval between polls, in total. */
+		/** Keeps the total below the poll interval. */
 		private static final int MAX_STEPS = 8;
 
 		private final List<Integer> attempts = Collections.synchronizedList(new ArrayList<>());
