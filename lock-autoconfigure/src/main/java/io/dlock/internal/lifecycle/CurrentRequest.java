@@ -58,14 +58,9 @@ public final class CurrentRequest implements Function<Consumer<Object>, @Nullabl
 			while (request instanceof ServletRequestWrapper wrapper) {
 				request = wrapper.getRequest();
 			}
-			try {
-				// Containers reuse request objects, so prefer the ID. A mock has none.
-				String id = request.getRequestId();
-				return StringUtils.hasLength(id) ? id : request;
-			}
-			catch (RuntimeException ex) {
-				return scope; // The scope of a task has outlived its request.
-			}
+			// Containers reuse request objects, so prefer the ID. A mock has none.
+			String id = request.getRequestId();
+			return StringUtils.hasLength(id) ? id : request;
 		}
 
 	}

@@ -254,11 +254,12 @@ class CurrentRequestTests {
 
 	/** Tomcat and Jetty do not reveal the ID of a request that they have recycled. */
 	@Test
-	void workerThatOutlivesRequestCannotReacquireLeakedLock() {
+	void workerThatOutlivesRequestCanUnlockInAnotherScope() {
 		HttpServletRequest request = mock();
 		given(request.getRequestId()).willThrow(IllegalStateException.class);
 		runInScope(request, this.lock::lock);
-		runInScope(request, () -> assertThat(this.lock.tryLock()).isFalse());
+		runInScope(request, this.lock::unlock);
+		assertThat(isHeld()).isFalse();
 	}
 
 	@Test
