@@ -141,7 +141,8 @@ final class JobInstance {
 			Duration delay = Duration.between(Instant.now(), trigger.nextExecution(new SimpleTriggerContext()));
 			Firing check = new Firing(task, delay);
 			JobInstance.this.checks.add(check);
-			JobInstance.this.cluster.startAfter(delay, check);
+			// Time has to pass, or a check that is slightly early would repeat forever.
+			JobInstance.this.cluster.startAfter((delay.toMillis() < 1) ? Duration.ofMillis(1) : delay, check);
 			JobInstance.this.checkSubmitted.complete(null);
 			return check;
 		}
