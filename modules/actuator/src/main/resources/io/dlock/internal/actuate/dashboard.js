@@ -15,7 +15,6 @@ const LOCK_SCAN_INTERVAL = 10 * SECOND;
 const SCANS_AFTER_ACTION = 5;
 const INITIAL_LOCK_LIMIT = 50;
 const MAX_LOCK_LIMIT = 500;
-const MAX_EXECUTIONS = 11;
 // The instance ID of a lock that is held through permits or read locks.
 const SHARED = 'shared';
 
@@ -500,7 +499,7 @@ function executionIcon(execution) {
 /** Renders the history as a single tab stop, within which the arrow keys move the focus. */
 function executionHistory(executions) {
 	const history = element('span', '', 'history');
-	history.append(...executions.slice(0, MAX_EXECUTIONS).map(executionIcon));
+	history.append(...executions.map(executionIcon));
 	history.firstChild.tabIndex = 0;
 	history.onkeydown = ({ key, target }) => {
 		const next = { ArrowRight: target.nextElementSibling, ArrowLeft: target.previousElementSibling }[key];

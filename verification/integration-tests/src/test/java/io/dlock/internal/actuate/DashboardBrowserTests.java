@@ -344,6 +344,13 @@ class DashboardBrowserTests {
 
 		writeHistory("jobs.nightly", Stream.of(time + " " + time + " 500 FAILED 1 0 shop@web-1:1-abc no paper"));
 		await(() -> text("#jobs-summary").contains("1 job failing"));
+
+		// The longest history: 13 failed executions, ten of them manual, and a success.
+		List<String> longest = ("FAILED 0\n".repeat(10) + "FAILED 1\n".repeat(3) + "SUCCEEDED 1").lines().toList();
+		writeHistory("jobs.nightly", IntStream.range(0, longest.size())
+			.mapToObj((i) -> (time - i) + " " + (time - i) + " 0 " + longest.get(i) + " 0 shop@web-1:1-abc "));
+		await(() -> text(row + "i").size() == longest.size());
+		assertThat(labels(row)).last().asString().startsWith("succeeded at ");
 	}
 
 	/** Searches for a job and returns the summary of the results. */
