@@ -4,17 +4,21 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalTime;
 import java.time.ZoneOffset;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 
 import io.dlock.annotation.MisfirePolicy;
 import io.dlock.internal.job.definition.JobPolicy;
 import io.dlock.internal.job.definition.TestPolicies;
+import io.dlock.internal.job.history.ExecutionRecord.State;
 import io.dlock.internal.job.scheduling.Schedule;
 import io.dlock.internal.job.scheduling.TestTasks;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.scheduling.support.CronTrigger;
 
@@ -190,6 +194,65 @@ class ExecutionPlannerTests {
 	void manualExecutionDoesNotPrecedeLatestScheduledTime(@Nullable String executions, String scheduledTime) {
 		assertThat(ExecutionPlanner.manual(history(executions), time("12:10")).scheduledTime())
 			.isEqualTo(time(scheduledTime));
+	}
+
+	/** Each history is followed by a failed manual execution every minute. */
+	@ParameterizedTest
+	@ValueSource(strings = { "FAILED 1 12:00", "FAILED 1 12:00; SUCCEEDED 1 11:00", "FAILED 1 12:00 12:00 ?",
+			"FAILED 4 12:00; FAILED 3 12:00", "ABANDONED 0 12:05; FAILED 1 12:00", "CANCELLED 0 12:05; FAILED 1 12:00",
+			"INTERRUPTED 4 12:00 12:04; INTERRUPTED 3 12:00 12:03; INTERRUPTED 2 12:00 12:02" })
+	void nextAfterManualFailuresIsUnaffectedByTrimming(String executions) {
+		JobHistory trimmed = history(executions);
+		List<ExecutionRecord> complete = new ArrayList<>(trimmed.executions());
+		for (int minute = 10; minute < 30; minute++) {
+			Instant now = time("12:" + minute);
+			trimmed = execute(trimmed, ExecutionPlanner.manual(trimmed, now), now, State.FAILED);
+			complete.add(0, trimmed.executions().get(0));
+			assertSamePlans(trimmed, complete, JobPause.NONE, now);
+		}
+	}
+
+	@Test
+	void nextAfterRandomExecutionsIsUnaffectedByTrimming() {
+		Random random = new Random(1);
+		JobHistory trimmed = JobHistory.EMPTY;
+		List<ExecutionRecord> complete = new ArrayList<>();
+		JobPause pause = JobPause.NONE;
+		Instant now = time("12:00");
+		for (int i = 0; i < 1000; i++) {
+			now = now.plusSeconds(1 + random.nextInt(180));
+			ExecutionPlan plan = ExecutionPlanner.manual(trimmed, now);
+			State state = State.FAILED;
+			if (random.nextInt(8) == 0) {
+				plan = new ExecutionPlan(now, now, random.nextInt(5));
+				state = random.nextBoolean() ? State.INTERRUPTED
+						: State.values()[random.nextInt(State.values().length)];
+			}
+			if (random.nextInt(50) == 0) {
+				pause = new JobPause(false, now, "ann");
+			}
+			trimmed = execute(trimmed, plan, now, state);
+			complete.add(0, trimmed.executions().get(0));
+			assertSamePlans(trimmed, complete, pause, now);
+			assertThat(trimmed.executions()).hasSizeLessThanOrEqualTo(JobHistory.MAX_EXECUTIONS);
+		}
+	}
+
+	private static JobHistory execute(JobHistory history, ExecutionPlan plan, Instant now, State outcome) {
+		JobHistory started = history.withStarted(plan, now, "a", "");
+		return started.withLatest(started.executions().get(0).with(outcome, Duration.ofSeconds(1), ""));
+	}
+
+	private static void assertSamePlans(JobHistory trimmed, List<ExecutionRecord> complete, JobPause pause,
+			Instant now) {
+		Instant since = time("10:30");
+		for (String schedule : List.of("cron", "every", "after")) {
+			for (JobPolicy policy : List.of(TestPolicies.defaults(), TestPolicies.retrying(3), RETRY_AND_CATCH_UP)) {
+				ExecutionPlanner planner = new ExecutionPlanner(schedule(schedule), policy, pause);
+				assertThat(planner.next(trimmed, since, now)).as("%s with %s at %s", schedule, policy, now)
+					.isEqualTo(planner.next(new JobHistory(0, complete), since, now));
+			}
+		}
 	}
 
 	/** With catch-up, fire times count from when any instance first saw the job. */

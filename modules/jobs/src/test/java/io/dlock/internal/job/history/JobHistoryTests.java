@@ -66,6 +66,18 @@ class JobHistoryTests {
 		assertThat(JobHistory.parse("0 " + history.format())).isEqualTo(history);
 	}
 
+	@Test
+	void withStartedRetainsThreeExecutionsThatAffectSchedule() {
+		JobHistory history = history(
+				"CANCELLED 0 12:10; FAILED 0 12:05; FAILED 1 12:00; FAILED 1 11:00; FAILED 1 10:00;"
+						+ " SUCCEEDED 1 09:00; SUCCEEDED 1 08:00");
+		for (int i = 0; i < 20; i++) {
+			history = ended(history.withStarted(manual(i), Instant.ofEpochMilli(i), "a", ""), HOUR, State.FAILED, "");
+		}
+		assertThat(history.executions().stream().skip(10))
+			.isEqualTo(executions("CANCELLED 0 12:10; FAILED 1 12:00; FAILED 1 11:00; SUCCEEDED 1 09:00"));
+	}
+
 	/** A negative duration would be unreadable, and the job would run again. */
 	@Test
 	void withCancellationWhenClockWasSetBackRemainsReadable() {
