@@ -24,13 +24,16 @@ import org.springframework.context.ApplicationEvent;
  * Each permit and read lock has its own events, although concurrent ones share a fencing
  * token.
  * <p>
- * A blocking method, such as {@link io.dlock.DistributedLock#lock()}, publishes its
- * events on the calling thread. All other events are published on dlock's event threads,
- * where a listener may block without delaying renewals. Listeners can be invoked
- * concurrently, and their exceptions are logged. An exception does not affect the lock,
- * except that a failed start ends the term of a {@linkplain io.dlock.Leadership leader}.
- * Events that occur while beans are being created are deferred until the application
- * context starts.
+ * A blocking method, such as {@link io.dlock.DistributedLock#lock()}, publishes most
+ * events on the calling thread. All other events, including losses and any release at the
+ * end of the caller's transaction, are published on dlock's event threads, where a
+ * listener may block without delaying renewals. Listeners must therefore not correlate
+ * events through thread-local state.
+ * <p>
+ * Listeners can be invoked concurrently, and their exceptions are logged. An exception
+ * does not affect the lock, except that a failed start ends the term of a
+ * {@linkplain io.dlock.Leadership leader}. Events that occur while beans are being
+ * created are deferred until the application context starts.
  * <p>
  * Events are immutable. Later versions may add subclasses.
  *
