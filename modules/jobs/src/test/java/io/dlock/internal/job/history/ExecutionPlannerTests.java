@@ -215,6 +215,7 @@ class ExecutionPlannerTests {
 	@Test
 	void nextAfterRandomExecutionsIsUnaffectedByTrimming() {
 		Random random = new Random(1);
+		List<State> states = List.of(State.values());
 		JobHistory trimmed = JobHistory.EMPTY;
 		List<ExecutionRecord> complete = new ArrayList<>();
 		JobPause pause = JobPause.NONE;
@@ -225,8 +226,7 @@ class ExecutionPlannerTests {
 			State state = State.FAILED;
 			if (random.nextInt(8) == 0) {
 				plan = new ExecutionPlan(now, now, random.nextInt(5));
-				state = random.nextBoolean() ? State.INTERRUPTED
-						: State.values()[random.nextInt(State.values().length)];
+				state = random.nextBoolean() ? State.INTERRUPTED : states.get(random.nextInt(states.size()));
 			}
 			if (random.nextInt(50) == 0) {
 				pause = new JobPause(false, now, "ann");
