@@ -1,14 +1,15 @@
 package io.dlock.annotation;
 
 /**
- * Determines what happens to the executions of a {@link SingletonJob} that were missed
- * because no instance was running at their scheduled time.
+ * Determines what happens to the missed executions of a {@link SingletonJob}. An
+ * execution is missed if no instance was running at its scheduled time, or if all
+ * instances that were running at that time stopped before it could start. See <a href=
+ * "https://github.com/dlock/dlock/blob/main/docs/jobs.md#handle-delayed-executions">delayed
+ * executions</a>.
  * <p>
  * The policy applies to cron schedules, but not to a custom trigger. A job with a fixed
- * rate or delay always runs once after startup if its period has elapsed. An execution
- * that a running instance could not start, for example during an outage of the store, is
- * delayed rather than missed. Executions that were due while the job was paused never
- * run.
+ * rate or delay always runs once after startup if its period has elapsed. Executions that
+ * were due while the job was paused never run.
  *
  * @since 0.1.0
  * @see SingletonJob#misfire()
@@ -22,9 +23,9 @@ public enum MisfirePolicy {
 	SKIP,
 
 	/**
-	 * Runs the job once, for the latest missed time, as soon as an instance is ready. If
-	 * an execution fails, the scheduled times that passed while it was running also count
-	 * as missed.
+	 * Runs the job once, for the latest missed time, as soon as an instance can start it.
+	 * If an execution fails, the scheduled times that passed while it was running also
+	 * count as missed.
 	 */
 	RUN_ONCE
 

@@ -25,8 +25,13 @@ import org.springframework.core.annotation.AliasFor;
  * All instances must use the same schedule and time zone, so a cron expression with a
  * <code>${random.…}</code> placeholder causes startup to fail. A fixed rate or delay
  * applies cluster-wide. A failed execution is retried only if {@link #maxRetries()} is
- * set. An execution is delayed if the store is unavailable or other code holds the lock.
- * {@link io.dlock.context.CurrentJob} provides the scheduled time and the attempt.
+ * set. {@link io.dlock.context.CurrentJob} provides the scheduled time and the attempt.
+ * <p>
+ * An execution is delayed while the store is unavailable, all scheduler threads are busy,
+ * or other code holds the lock. It is not queued, so it may start out of order or not at
+ * all. See <a href=
+ * "https://github.com/dlock/dlock/blob/main/docs/jobs.md#handle-delayed-executions">delayed
+ * executions</a> for the remedies.
  * <p>
  * Annotate the task itself: the {@code @Scheduled} method, or the {@code run()} method of
  * a {@link Runnable} bean that a {@code SchedulingConfigurer} registers. Retries, late
@@ -113,7 +118,9 @@ public @interface SingletonJob {
 	 * <code>invoice:#{#order.id}</code> or <code>#{&#64;region.name}</code>.
 	 * <p>
 	 * Defaults to the {@link #name()}. Set a key to make several jobs mutually exclusive,
-	 * or to lock per argument.
+	 * or to lock per argument. Scheduled executions do not queue for a shared key, so
+	 * delayed ones can start in any order. Changing the key resets the job's history, so
+	 * an execution can run twice during a rolling deployment.
 	 * @return the key of the lock
 	 */
 	String key() default "";
@@ -183,8 +190,8 @@ public @interface SingletonJob {
 	String retryDelay() default "";
 
 	/**
-	 * What happens to executions that were missed because no instance was running at
-	 * their scheduled time. This is independent of {@link #maxRetries()}.
+	 * What happens to {@linkplain MisfirePolicy missed executions}. This is independent
+	 * of {@link #maxRetries()}.
 	 * @return the misfire policy
 	 */
 	MisfirePolicy misfire() default MisfirePolicy.SKIP;

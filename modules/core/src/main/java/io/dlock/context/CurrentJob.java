@@ -32,10 +32,11 @@ public final class CurrentJob {
 	}
 
 	/**
-	 * Returns the time for which the current execution was scheduled. The value does not
-	 * depend on when the execution actually started, and it is the same for all retries.
-	 * For a direct call, or a manual execution that was started through the Actuator
-	 * endpoint, it is the time of the call.
+	 * Returns the time for which the current execution was scheduled. The value is the
+	 * same for all retries. For a cron job, it does not depend on when the execution
+	 * actually started. With a fixed rate or delay, a delayed execution may report the
+	 * start time of its first attempt. For a direct call, or a manual execution that was
+	 * started through the Actuator endpoint, it is the time of the call.
 	 * @return the scheduled time of the enclosing job
 	 * @throws IllegalStateException if no job is running on the current thread
 	 */
