@@ -31,6 +31,8 @@ logging:
     io.dlock.internal.job.execution.ExecutionLogger: warn
     io.dlock.sample.InvoiceJob: warn
     io.dlock.sample.OrderImporter: warn
+    # Some JDKs for Windows lack the TCP keep-alive timings, and Netty would warn about them for every connection.
+    io.netty.bootstrap.Bootstrap: error
   pattern:
     console: "%d{HH:mm:ss} ${dlock.instance-id}: %m%n%wEx"
 

@@ -2,15 +2,16 @@ package io.dlock.sample.demo;
 
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 
-import org.h2.tools.RunScript;
 import org.h2.tools.Server;
 
+import org.springframework.core.io.ClassPathResource;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.init.ResourceDatabasePopulator;
 import org.springframework.util.StringUtils;
 
 /**
@@ -69,8 +70,8 @@ public final class DemoLauncher {
 		System.setProperty("h2.bindAddress", "127.0.0.1");
 		Server server = Server.createTcpServer("-tcpPort", "0", "-tcpDaemon", "-ifNotExists").start();
 		String url = "jdbc:h2:tcp://127.0.0.1:%s/mem:demo;DB_CLOSE_DELAY=-1".formatted(server.getPort());
-		RunScript.execute(url, "sa", "", "classpath:schema.sql", StandardCharsets.UTF_8, false);
-		RunScript.execute(url, "sa", "", "classpath:demo-schema.sql", StandardCharsets.UTF_8, false);
+		new ResourceDatabasePopulator(new ClassPathResource("schema.sql"), new ClassPathResource("demo-schema.sql"))
+			.execute(new DriverManagerDataSource(url, "sa", ""));
 		return List.of("--spring.datasource.url=" + url, "--spring.datasource.username=sa");
 	}
 
