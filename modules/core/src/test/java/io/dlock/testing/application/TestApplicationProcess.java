@@ -164,7 +164,9 @@ public final class TestApplicationProcess implements AutoCloseable {
 	public void close() {
 		try {
 			if (isAlive()) {
-				resume();
+				if (ServerProcess.supportsSignals()) {
+					resume();
+				}
 				call((node) -> {
 					node.close();
 					return null;

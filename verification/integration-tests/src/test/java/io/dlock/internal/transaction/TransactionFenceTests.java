@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import io.dlock.StaleLockException;
 import io.dlock.internal.fence.TransactionFence;
 import io.dlock.testing.DatabaseServer;
+import io.dlock.testing.ServerProcess;
 import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.Timing;
 import io.dlock.testing.application.TestApplication;
@@ -50,6 +51,7 @@ class TransactionFenceTests {
 
 	@Test
 	void pausedHolderCannotCommitAndDoesNotBlockNextHolder() throws Exception {
+		ServerProcess.assumeSignals();
 		CompletableFuture<String> lockedBefore = paused
 			.start(outcomeOf((node) -> node.bean(BankCluster.Invoices.class).sendUnderLock(1, true)));
 		CompletableFuture<String> lockedInside = paused
