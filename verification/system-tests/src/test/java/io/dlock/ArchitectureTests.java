@@ -53,6 +53,7 @@ import io.lettuce.core.RedisFuture;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.condition.EnabledForJreRange;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -77,6 +78,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * that apply to all code.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS) // Avoids retaining the imported classes.
+@EnabledForJreRange(maxVersion = 27, disabledReason = "Requires JDK 27 or earlier, whose classes ArchUnit can read")
 class ArchitectureTests {
 
 	/**
