@@ -22,6 +22,7 @@ import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.Permit;
 import io.dlock.event.EventRecorder;
+import io.dlock.internal.core.Elections;
 import io.dlock.testing.ThreadPerTask;
 import jakarta.servlet.Filter;
 import org.junit.jupiter.api.Tag;
@@ -98,7 +99,7 @@ class DeploymentTests {
 	@Test
 	void endlessTaskWithoutLocksDoesNotBlockShutdownOfLeader() {
 		closeDuringEndlessTask("1h", (locks, task) -> {
-			await().until(locks.joinElection("leader")::isLeader);
+			Elections.win(locks, "leader");
 			task.run();
 		});
 	}

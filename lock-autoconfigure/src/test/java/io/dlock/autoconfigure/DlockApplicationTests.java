@@ -5,6 +5,7 @@ import java.util.concurrent.TimeUnit;
 import io.dlock.Lease;
 import io.dlock.LockHolder;
 import io.dlock.LockStoreUnavailableException;
+import io.dlock.internal.core.Elections;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.application.TestApplication;
 import io.dlock.testing.application.TestApplications;
@@ -41,13 +42,14 @@ class DlockApplicationTests {
 	@Test
 	void secondInstanceBecomesLeaderWhenFirstStops() {
 		TestApplication first = this.applications.run(this.port, "dlock.leader-election.keys=adm");
-		first.events().await("Acquired adm");
+		Elections.awaitStartListeners(first.locks());
 		TestApplication second = this.applications.run(this.port, "dlock.leader-election.keys=adm");
 		second.events().await("Listening adm");
 		assertThat(second.locks().holder("adm")).get().returns(first.locks().instanceId(), LockHolder::instanceId);
 		first.close();
 		assertThat(first.events().descriptions()).containsExactly("Acquired adm", "Released adm");
 		second.events().await("Acquired adm");
+		Elections.awaitStartListeners(second.locks());
 		second.close();
 		assertThat(this.redis.cli("KEYS", "*")).isEqualTo("dlock:{adm}:fence");
 	}
@@ -76,6 +78,7 @@ class DlockApplicationTests {
 		TestApplication application = this.applications.run(this.port, "dlock.leader-election.keys=adm");
 		for (int i = 0; i < 3; i++) {
 			application.events().await("Acquired adm");
+			Elections.awaitStartListeners(application.locks());
 			application.context().stop();
 			assertThat(this.redis.cli("EXISTS", "dlock:{adm}")).isEqualTo("0");
 			Awaitility.await()

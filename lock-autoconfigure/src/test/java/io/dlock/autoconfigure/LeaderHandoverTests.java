@@ -19,6 +19,7 @@ import io.dlock.event.LockEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
 import io.dlock.history.HistoryEntry.EventType;
+import io.dlock.internal.core.Elections;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.Timing;
 import io.dlock.testing.application.TestApplication;
@@ -86,6 +87,7 @@ class LeaderHandoverTests {
 		TestApplicationProcess old = this.applications.process("old", List.of(), properties, Leader.class);
 		old.call((node) -> {
 			node.context().registerShutdownHook();
+			Elections.awaitStartListeners(node.locks());
 			return null;
 		});
 		awaitItemsOf("old");
@@ -106,6 +108,7 @@ class LeaderHandoverTests {
 				.noneMatch((holder) -> holder.instanceId().startsWith("old"));
 		}
 		awaitItemsOf("new");
+		Elections.awaitStartListeners(successor.locks());
 		successor.close();
 		for (String key : KEYS) {
 			assertThat(this.journal.resolve(key)).content().matches("(start old,end old,)++(start new,end new,)++");

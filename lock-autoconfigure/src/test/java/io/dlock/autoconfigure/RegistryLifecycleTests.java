@@ -12,6 +12,7 @@ import io.dlock.LockRegistryClosedException;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.event.EventRecorder;
 import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.Elections;
 import io.dlock.internal.lifecycle.RegistryLifecycle;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.testing.NewThreads;
@@ -54,6 +55,7 @@ class RegistryLifecycleTests {
 		try (TestApplication application = run(ContendingRunner.class, "dlock.leader-election.keys=adm,reports")) {
 			application.events().await("Acquired adm");
 			application.events().await("Acquired reports");
+			Elections.awaitStartListeners(application.locks());
 			EventRecorder recorder = application.events();
 			recorder.events().clear();
 			application.context().stop();

@@ -23,6 +23,7 @@ import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
 import io.dlock.history.HistoryEntry.EventType;
+import io.dlock.internal.core.Elections;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.Timing;
 import io.dlock.testing.application.TestApplication;
@@ -91,6 +92,7 @@ class RollingDeploymentTests {
 				Shop.class, Work.class);
 		String port = old.call((node) -> {
 			node.context().registerShutdownHook();
+			Elections.awaitStartListeners(node.locks());
 			return node.context().getEnvironment().getProperty("local.server.port");
 		});
 		awaitEntry("start old", "leader", "worker", "job");
@@ -111,6 +113,7 @@ class RollingDeploymentTests {
 		successor.bean(Work.class).placeOrder();
 		await().atMost(Duration.ofMinutes(2)).until(() -> !old.isAlive());
 		awaitEntry("start new", "leader", "worker", "job", "order", "mail");
+		Elections.awaitStartListeners(successor.locks());
 		successor.close();
 
 		assertThat(responses).map(CompletableFuture::join).map(HttpResponse::body).containsOnly("done");

@@ -5,13 +5,12 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
-import java.util.stream.Stream;
 
 import io.dlock.Leadership;
 import io.dlock.LockRegistry;
-import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.event.LockReleasedEvent;
+import io.dlock.internal.core.Elections;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -122,14 +121,8 @@ class StopListenerTests {
 			});
 	}
 
-	/** Waits for the start to return, because an earlier end would be redelivered. */
 	private Leadership lead(ConfigurableApplicationContext context) {
-		CompletableFuture<Thread> starter = new CompletableFuture<>();
-		context.addApplicationListener((LockAcquiredEvent event) -> starter.complete(Thread.currentThread()));
-		Leadership leadership = context.getBean(LockRegistry.class).joinElection(KEY);
-		await().until(() -> Stream.of(starter.join().getStackTrace())
-			.noneMatch((frame) -> frame.getClassName().startsWith("io.dlock.")));
-		return leadership;
+		return Elections.win(context.getBean(LockRegistry.class), KEY);
 	}
 
 	static class FailingAlerts {

@@ -9,6 +9,7 @@ import io.dlock.annotation.SingletonWorker;
 import io.dlock.event.EventRecorder;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockLostEvent;
+import io.dlock.internal.core.Elections;
 import io.dlock.internal.testsupport.ContextLocksResetter;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.testing.application.TestApplication;
@@ -79,7 +80,7 @@ class ContextLocksResetterTests {
 		ConfigurableApplicationContext context = TestApplication
 			.builder(TestApplication.Application.class, Leader.class)
 			.run("--dlock.store=memory", "--dlock.leader-election.keys=imports");
-		await().until(() -> context.getBean(Leader.class).starts.get() == 1);
+		Elections.awaitStartListeners(context.getBean(InMemoryLocks.class).registry());
 		return context;
 	}
 

@@ -4,10 +4,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-import io.dlock.Leadership;
 import io.dlock.Lease;
 import io.dlock.LockHolder;
 import io.dlock.history.HistoryEntry.EventType;
+import io.dlock.internal.core.Elections;
 import io.dlock.testing.NewThreads;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.application.TestApplication;
@@ -39,8 +39,7 @@ class ApplicationShutdownTests {
 		// If the lease were garbage-collected, it would count as leaked and stay held.
 		Lease orders = closing.lock("orders").acquire();
 		closing.lock("reports").lock();
-		Leadership leadership = closing.locks().joinElection("adm");
-		await("leads").until(leadership::isLeader);
+		Elections.win(closing.locks(), "adm");
 		CompletableFuture<Lease> waiting = closing.request("imports");
 		this.applications.awaitEvent("closing", EventType.LISTENING, "imports");
 

@@ -40,7 +40,7 @@ class LeaderShutdownTests {
 	@BeforeEach
 	void becomeLeader() {
 		this.registry.start();
-		await().until(this.leadership::isLeader);
+		Elections.awaitStartListeners(this.registry);
 		this.lease = this.leadership.lease().orElseThrow();
 	}
 

@@ -9,7 +9,6 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.turbo.TurboFilter;
 import ch.qos.logback.core.spi.FilterReply;
-import io.dlock.Leadership;
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
@@ -18,6 +17,7 @@ import io.dlock.annotation.WithPermit;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockReleasedEvent;
 import io.dlock.internal.aop.ApplicationCodeFailureTests.Culprit;
+import io.dlock.internal.core.Elections;
 import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.job.JobTestContext;
 import io.dlock.internal.testsupport.InMemoryLocks;
@@ -114,9 +114,7 @@ class LoggingFailureTests {
 	@Test
 	void failingListenerDoesNotProlongLeadership() {
 		try (InMemoryLocks locks = startWithListenerThatFailsOn(LockReleasedEvent.class)) {
-			try (Leadership leadership = locks.registry().joinElection("work")) {
-				await().until(leadership::isLeader);
-			}
+			Elections.win(locks.registry(), "work").close();
 			await().until(() -> locks.registry().holder("work").isEmpty());
 		}
 	}

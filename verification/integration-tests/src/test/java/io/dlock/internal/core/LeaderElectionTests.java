@@ -139,7 +139,7 @@ class LeaderElectionTests {
 			this.proceed.await();
 			throw new IllegalStateException("The broker is unreachable");
 		};
-		first.lead();
+		first.enterStartListener();
 		start("second").follow();
 		this.proceed.countDown();
 		awaitLatest("second started", Duration.ZERO);
@@ -151,7 +151,7 @@ class LeaderElectionTests {
 		Candidate first = start("first");
 		first.onStart = this.proceed::await;
 		first.onStop = this.proceed::countDown;
-		first.lead();
+		first.enterStartListener();
 		start("second").follow();
 		first.application.close();
 		awaitLatest("second started", Duration.ZERO);
@@ -251,9 +251,13 @@ class LeaderElectionTests {
 		}
 
 		Candidate lead() {
+			this.leadership = Elections.win(this.application.locks(), KEY);
+			return this;
+		}
+
+		void enterStartListener() {
 			this.leadership = this.application.locks().joinElection(KEY);
 			await().until(() -> this.work.contains(this.name + " started"));
-			return this;
 		}
 
 		Candidate follow() {

@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -27,6 +26,7 @@ import io.dlock.annotation.WithLock;
 import io.dlock.autoconfigure.DlockShedLockAutoConfiguration;
 import io.dlock.context.CurrentLock;
 import io.dlock.event.LockAcquiredEvent;
+import io.dlock.internal.core.Elections;
 import io.dlock.internal.fence.JdbcFence;
 import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.sql.RowId;
@@ -37,7 +37,6 @@ import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.application.TestApplication;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
-import org.awaitility.Awaitility;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -167,8 +166,7 @@ class ProtectedWorkTests {
 			case ACQUIRE_ASYNC -> runAndRelease(work, lock.acquireAsync().join());
 			case LEADER_LISTENER -> whenElected(context, work);
 			case LEADER_COMPONENT -> whenElected(context, () -> ThreadPerTask.EXECUTOR.execute(work));
-			case LEADER_LEASE_RUN ->
-				Awaitility.await().until(locks.joinElection(KEY)::lease, Optional::isPresent).get().run(work::run);
+			case LEADER_LEASE_RUN -> Elections.win(locks, KEY).lease().orElseThrow().run(work::run);
 		}
 	}
 

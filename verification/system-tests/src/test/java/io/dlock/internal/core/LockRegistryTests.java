@@ -120,8 +120,7 @@ class LockRegistryTests extends TwoInstancesTestSupport {
 	@Test
 	void describeListsLocksWaitsAndLeaderships() throws Exception {
 		Lease elsewhere = this.elsewhere.obtain("b").acquire();
-		Leadership leader = this.registry.joinElection("c");
-		await().until(leader::isLeader);
+		Leadership leader = Elections.win(this.registry, "c");
 		this.lock.lock();
 		CompletableFuture<Lease> waiting = this.registry.obtain("b").acquireAsync();
 		await().until(() -> this.registry.describe(10).awaited().stream().anyMatch((lock) -> lock.position() == 1));
