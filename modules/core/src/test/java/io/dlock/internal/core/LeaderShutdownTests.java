@@ -77,7 +77,7 @@ class LeaderShutdownTests {
 	void restartedRegistryReportsAndAwaitsPreviousTerm() {
 		this.registry.stop(Duration.ZERO, STEP_TIMEOUT);
 		this.time.suspend(RegistryFixture.TTL.multipliedBy(2));
-		try (LogRecorder log = LogRecorder.of(DefaultLeadership.class)) {
+		try (LogRecorder log = LogRecorder.ofAllThreads(DefaultLeadership.class)) {
 			this.registry.start();
 			await().untilAsserted(() -> assertThat(log.lines()).anyMatch((line) -> line.contains("previous term")));
 		}

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -33,7 +34,9 @@ import static org.mockito.Mockito.spy;
  */
 class LeaseHandleTests {
 
-	private final LogRecorder log = LogRecorder.of(LeaseHandle.class);
+	private final String key = UUID.randomUUID().toString();
+
+	private final LogRecorder log = LogRecorder.ofLeaks(this.key);
 
 	private final RegistryFixture fixture = new RegistryFixture();
 
@@ -91,11 +94,13 @@ class LeaseHandleTests {
 			System.gc();
 			assertThat(this.log.lines()).isNotEmpty();
 		});
-		assertThat(this.log.lines().get(0)).startsWith("WARN Leak detected: the exclusive lock of 'a' was acquired by"
-				+ " thread " + Thread.currentThread().getName() + " and never released. It stays held ");
+		assertThat(this.log.lines().get(0))
+			.startsWith("WARN Leak detected: the exclusive lock of '" + this.key + "' was acquired by thread "
+					+ Thread.currentThread().getName() + " and never released. It stays held ");
 		assertThat(this.fixture.registry.leases()).hasSize(1);
 		this.fixture.registry.stop(Duration.ofMinutes(1), Duration.ofMillis(10));
-		assertThat(this.fixture.events).containsExactly("acquired a 100", "lost a 100 SHUTDOWN");
+		assertThat(this.fixture.events).containsExactly("acquired " + this.key + " 100",
+				"lost " + this.key + " 100 SHUTDOWN");
 		assertThat(this.fixture.store.isIdle()).as("the lock stays taken").isTrue();
 	}
 
@@ -131,7 +136,7 @@ class LeaseHandleTests {
 
 	@Test
 	void reachableLeaseIsNotReportedAsLeak() {
-		CompletableFuture<Lease> lease = this.fixture.acquire("kept");
+		CompletableFuture<Lease> lease = this.fixture.acquire(this.key + "kept");
 		this.fixture.nextAcquire().granted(100);
 		try {
 			acquireAndLeak();
@@ -178,18 +183,19 @@ class LeaseHandleTests {
 		return listener;
 	}
 
-	private static void acquireAndLeak(LockRegistry locks) throws InterruptedException {
-		Thread thread = new Thread(() -> locks.obtain("thread").lock());
+	private void acquireAndLeak(LockRegistry locks) throws InterruptedException {
+		Thread thread = new Thread(() -> locks.obtain(this.key + "thread").lock());
 		thread.start();
 		thread.join();
-		Lease unused = locks.obtain("lease").acquire();
-		CompletableFuture<Lease> unusedFuture = locks.obtain("future").acquireAsync();
-		LeaseGroup unusedGroup = locks.acquireAll(Duration.ofSeconds(10), "group", "of two");
-		Optional<Lease> unusedAgain = locks.obtain("again").call(() -> locks.obtain("again").tryAcquire());
+		Lease unused = locks.obtain(this.key + "lease").acquire();
+		CompletableFuture<Lease> unusedFuture = locks.obtain(this.key + "future").acquireAsync();
+		LeaseGroup unusedGroup = locks.acquireAll(Duration.ofSeconds(10), this.key + "group", this.key + "of two");
+		Optional<Lease> unusedAgain = locks.obtain(this.key + "again")
+			.call(() -> locks.obtain(this.key + "again").tryAcquire());
 	}
 
 	private void acquireAndLeak() {
-		CompletableFuture<Lease> lease = this.fixture.acquire("a");
+		CompletableFuture<Lease> lease = this.fixture.acquire(this.key);
 		this.fixture.nextAcquire().granted(100);
 		assertThat(lease).isCompleted();
 	}

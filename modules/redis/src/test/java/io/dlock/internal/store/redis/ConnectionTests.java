@@ -240,7 +240,9 @@ class ConnectionTests extends RedisTestSupport {
 		this.server.cli("CONFIG", "SET", "timeout", "0");
 		locks.obtain(KEY).acquire().close();
 		locks.stop(Duration.ZERO, Duration.ofSeconds(1));
-		assertThat(output.getOut().substring(start)).doesNotContain("WARN");
+		// The garbage collector may report the leases of other tests at any time.
+		assertThat(output.getOut().substring(start).lines())
+			.noneMatch((line) -> line.contains("WARN") && !line.contains("Leak detected"));
 	}
 
 	/** Returns the addresses of all clients except the one that lists them. */
