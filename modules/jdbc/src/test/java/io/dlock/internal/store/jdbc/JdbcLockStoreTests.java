@@ -328,11 +328,12 @@ class JdbcLockStoreTests {
 		 */
 		@Test
 		void concurrentCommandsAreBatched() {
+			StoreClient client = start("app:paused", this.store.newStore(LONG_TTL));
 			int before = this.store.statements.get();
-			List<CompletableFuture<AcquireResult>> results = IntStream.range(0, 300)
-				.mapToObj((i) -> this.one.store().acquire(this.one.request("row" + i, i, LONG_TTL, null)))
+			List<CompletableFuture<AcquireResult>> results = this.store.whilePaused(() -> IntStream.range(0, 300)
+				.mapToObj((i) -> client.store().acquire(client.request("row" + i, i, LONG_TTL, null)))
 				.map(CompletionStage::toCompletableFuture)
-				.toList();
+				.toList());
 			assertThat(results.stream().map(CompletableFuture::join))
 				.hasOnlyElementsOfType(AcquireResult.Granted.class);
 			assertThat(this.store.statements.get() - before).isLessThan(30);
@@ -340,9 +341,11 @@ class JdbcLockStoreTests {
 
 		@Test
 		void concurrentListingsShareAScan() {
+			StoreClient client = start("app:paused", this.store.newStore(LONG_TTL));
 			IntStream.range(0, 3).forEach((i) -> this.one.acquire("row" + i, i, LONG_TTL));
 			int before = this.store.statements.get();
-			var results = IntStream.range(0, 300).mapToObj((i) -> this.one.store().listLocks(1 + i % 3)).toList();
+			var results = this.store.whilePaused(
+					() -> IntStream.range(0, 300).mapToObj((i) -> client.store().listLocks(1 + i % 3)).toList());
 			for (int i = 0; i < results.size(); i++) {
 				var listing = results.get(i).toCompletableFuture().join();
 				assertThat(listing.locks()).hasSize(1 + i % 3);

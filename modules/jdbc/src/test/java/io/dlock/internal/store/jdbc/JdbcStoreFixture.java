@@ -9,7 +9,9 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 
 import javax.sql.DataSource;
@@ -38,6 +40,8 @@ public final class JdbcStoreFixture implements StoreFixture, AutoCloseable {
 	/** The number of statements that all stores have prepared. */
 	final AtomicInteger statements = new AtomicInteger();
 
+	private volatile CompletableFuture<Void> resumed = CompletableFuture.completedFuture(null);
+
 	public JdbcStoreFixture(String url, String username) {
 		this.pool.setJdbcUrl(url);
 		this.pool.setUsername(username);
@@ -59,6 +63,7 @@ public final class JdbcStoreFixture implements StoreFixture, AutoCloseable {
 				return (Connection) Proxy.newProxyInstance(getClass().getClassLoader(),
 						new Class<?>[] { Connection.class }, (proxy, method, arguments) -> {
 							if (method.getName().equals("prepareStatement")) {
+								JdbcStoreFixture.this.resumed.join();
 								JdbcStoreFixture.this.statements.incrementAndGet();
 							}
 							try {
@@ -72,6 +77,17 @@ public final class JdbcStoreFixture implements StoreFixture, AutoCloseable {
 
 		};
 		return new JdbcLockStore(settings(counted, timeout));
+	}
+
+	/** Blocks all statements during a call, so that its commands form a backlog. */
+	<T> T whilePaused(Supplier<T> commands) {
+		this.resumed = new CompletableFuture<>();
+		try {
+			return commands.get();
+		}
+		finally {
+			this.resumed.complete(null);
+		}
 	}
 
 	/** Returns the default settings, with which missing tables are created. */
