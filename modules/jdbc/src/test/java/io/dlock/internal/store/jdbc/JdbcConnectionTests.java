@@ -29,7 +29,6 @@ import static org.mockito.ArgumentMatchers.contains;
 import static org.mockito.BDDMockito.given;
 import static org.mockito.BDDMockito.willAnswer;
 import static org.mockito.Mockito.atLeast;
-import static org.mockito.Mockito.atMost;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.timeout;
 import static org.mockito.Mockito.verify;
@@ -55,21 +54,25 @@ class JdbcConnectionTests {
 	@Test
 	void rejectedLoginsAreRetriedWithBackoff() throws SQLException {
 		List<DataSource> rejecting = new ArrayList<>();
+		List<List<Long>> loginTimes = new ArrayList<>();
 		for (Exception rejection : List.of(new SQLException("wrong password", "28P01"),
 				new SQLException("permission denied", "42501"), new SQLException("too many clients", "53300"),
 				new IllegalStateException("credentials provider failed"))) {
 			DataSource each = mock(DataSource.class);
-			given(each.getConnection()).willThrow(rejection);
+			List<Long> times = new CopyOnWriteArrayList<>();
+			given(each.getConnection()).willAnswer((call) -> {
+				times.add(System.nanoTime());
+				throw rejection;
+			});
+			loginTimes.add(times);
 			rejecting.add(each);
 		}
 		List<JdbcLockStore> stores = rejecting.stream().map((each) -> store(each, Duration.ofSeconds(1))).toList();
 		stores.forEach((each) -> each.start("app:one", this.listener));
-		await().pollDelay(Duration.ofMillis(1200)).until(() -> true);
-		for (DataSource each : rejecting) {
-			verify(each, atMost(3)).getConnection();
-			verify(each, atLeast(1)).getConnection();
-		}
+		await().until(() -> loginTimes.stream().allMatch((times) -> times.size() > 3));
 		stores.forEach(JdbcLockStore::stop);
+		assertThat(loginTimes).map((times) -> Duration.ofNanos(times.get(3) - times.get(0)))
+			.allSatisfy((fourthLogin) -> assertThat(fourthLogin).isGreaterThan(Duration.ofMillis(1200)));
 	}
 
 	@Test
@@ -101,16 +104,20 @@ class JdbcConnectionTests {
 	/** For example, the server performs a reverse DNS lookup for each client. */
 	@Test
 	void connectsWhenEveryLoginIsSlow() throws SQLException {
-		Duration timeout = Duration.ofMillis(100);
+		AtomicReference<CompletableFuture<Void>> latest = new AtomicReference<>(new CompletableFuture<>());
 		given(this.dataSource.getConnection()).willAnswer((call) -> {
-			await().pollDelay(timeout.multipliedBy(8)).until(() -> true);
+			// Each login lasts until it has timed out and the next one has begun.
+			CompletableFuture<Void> nextLogin = new CompletableFuture<>();
+			latest.getAndSet(nextLogin).complete(null);
+			nextLogin.join();
 			return this.database.getConnection();
 		});
-		JdbcLockStore store = store(this.dataSource, timeout);
+		JdbcLockStore store = store(this.dataSource, Duration.ofMillis(100));
 		store.start("app:one", this.listener);
 		verify(this.listener, timeout(20_000)).connected();
 		verify(this.dataSource, atLeast(2)).getConnection();
 		store.stop();
+		latest.get().complete(null);
 	}
 
 	/**
