@@ -38,6 +38,9 @@ class CommandCountTests extends RedisTestSupport {
 		this.locks = new DefaultLockRegistry(store(), new RegistrySettings("app", LONG_TTL, TEN_SECONDS),
 				List.of(this.events::add));
 		this.locks.start();
+		// On connecting, the registry renews its leases and then finds that the server
+		// has no persistence. A lease that is acquired earlier may cost an extra script.
+		await().until(() -> !this.locks.describe(1).problems().isEmpty());
 		this.locks.obtain("other").call(() -> "done");
 	}
 
