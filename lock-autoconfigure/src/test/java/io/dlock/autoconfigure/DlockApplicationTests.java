@@ -63,7 +63,8 @@ class DlockApplicationTests {
 		this.redis.kill();
 		TestApplication application = this.applications.run(this.port, "dlock.leader-election.keys=adm",
 				"dlock.command-timeout=500ms", "dlock.ttl=2s");
-		Awaitility.await().until(() -> output.getAll().contains("Connection refused"));
+		// Netty appends the IP address to the localized "Connection refused".
+		Awaitility.await().until(() -> output.getAll().contains("/127.0.0.1:" + this.redis.port()));
 		assertThatExceptionOfType(LockStoreUnavailableException.class)
 			.isThrownBy(() -> application.locks().obtain("other").tryLock(1, TimeUnit.SECONDS))
 			.withMessageContaining("Redis at localhost:" + this.redis.port());

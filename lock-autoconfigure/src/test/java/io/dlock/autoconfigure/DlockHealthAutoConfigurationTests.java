@@ -46,10 +46,11 @@ class DlockHealthAutoConfigurationTests {
 			redis.kill();
 			this.contextRunner.withPropertyValues("dlock.port=" + redis.port()).run((context) -> {
 				assertThat(ReportedHealth.of(context).status()).isEqualTo("OUT_OF_SERVICE");
+				// Netty appends the IP address to the localized "Connection refused".
 				Awaitility.await()
 					.untilAsserted(() -> assertThat(ReportedHealth.of(context).details()).extractingByKey("reason")
 						.asString()
-						.contains("Connection refused"));
+						.contains("/127.0.0.1:" + redis.port()));
 				redis.restart();
 				Awaitility.await().until(() -> ReportedHealth.of(context).status().equals("UP"));
 				redis.kill();

@@ -1,5 +1,6 @@
 package io.dlock.internal.store.redis.client;
 
+import java.net.ConnectException;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -37,7 +38,7 @@ class HandshakeTimeoutCustomizerTests {
 			try (RedisClient client = RedisClient.create(resources, uri)) {
 				assertThatExceptionOfType(RedisConnectionException.class).isThrownBy(client::connect)
 					.havingRootCause()
-					.withMessageContaining("refused");
+					.isExactlyInstanceOf(ConnectException.class);
 			}
 			CountDownLatch timeoutPassed = new CountDownLatch(1);
 			resources.timer().newTimeout((timeout) -> timeoutPassed.countDown(), 1500, TimeUnit.MILLISECONDS);
