@@ -3,6 +3,7 @@ package io.dlock.documentation;
 import java.io.IOException;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -183,7 +184,7 @@ class JavaSnippetTests {
 	@Test
 	void invalidSnippetIsReported() throws IOException {
 		assertThat(errors(List.of(new Snippet("here.md:1", "java: statements", "locks.lock(\"adm\");"))))
-			.contains("here_md_1", "cannot find symbol");
+			.contains("here_md_1", "lock(String)");
 	}
 
 	/**
@@ -194,7 +195,7 @@ class JavaSnippetTests {
 		snippets.forEach(this::write);
 		JavaCompiler compiler = ToolProvider.getSystemJavaCompiler();
 		StringWriter errors = new StringWriter();
-		try (StandardJavaFileManager files = compiler.getStandardFileManager(null, null, null);
+		try (StandardJavaFileManager files = compiler.getStandardFileManager(null, null, StandardCharsets.UTF_8);
 				Stream<Path> sources = Files.list(this.folder)) {
 			compiler
 				.getTask(errors, files, null, List.of("-proc:none", "-nowarn", "-d", this.folder.toString()), null,
