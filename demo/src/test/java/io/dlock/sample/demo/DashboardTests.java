@@ -127,13 +127,13 @@ class DashboardTests {
 		for (int day = 0; day < 10; day++) {
 			long scheduledTime = latest.minus(Duration.ofDays(day)).toEpochMilli();
 			boolean failed = day == 0 && failure != null;
-			executions.add("%d %d %d %s 1 0 shop@web-%d:1-abc %s".formatted(scheduledTime, scheduledTime + 12,
+			executions.add("%s %s %s %s 1 0 shop@web-%s:1-abc %s".formatted(scheduledTime, scheduledTime + 12,
 					duration.toMillis(), failed ? "FAILED" : "SUCCEEDED", 1 + (day + hour) % 3, failed ? failure : ""));
 		}
 		String key = "dlock:{" + job + "}:job";
 		// Each value starts with the fencing token of its writer.
 		redis.hset(key, job + " runs", "1000 " + String.join("\n", executions));
-		redis.hset(key, "%s since cron 0 0 %d * * * UTC".formatted(job, hour), "1000 ");
+		redis.hset(key, "%s since cron 0 0 %s * * * UTC".formatted(job, hour), "1000 ");
 	}
 
 	static class Shop {

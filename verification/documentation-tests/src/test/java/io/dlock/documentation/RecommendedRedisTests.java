@@ -99,7 +99,7 @@ class RecommendedRedisTests {
 		// The sentinel must not discover a Redis that happens to use the default port.
 		String text = configuration.replace("redis-1.example.com", "localhost")
 			.replaceAll(" (6379|6380) ", " " + PortAllocator.freePort() + " ")
-				+ "\nport %d\nbind 127.0.0.1\ndir %s\n".formatted(port, this.folder);
+				+ "\nport %s\nbind 127.0.0.1\ndir %s\n".formatted(port, this.folder);
 		Path file = Files.writeString(this.folder.resolve("redis.conf"), text);
 		List<String> command = new ArrayList<>(List.of(RedisServer.executable().toString(), file.toString()));
 		if (configuration.contains("sentinel monitor")) {
