@@ -21,6 +21,7 @@ import org.springframework.boot.SpringApplicationAotProcessor;
 import org.springframework.context.aot.AbstractAotProcessor;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.contentOf;
 
 /**
  * An application that is processed ahead of time and compiled, as in a build.
@@ -80,7 +81,7 @@ final class ProcessedApplication {
 		Process process = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(output.toFile()).start();
 		try {
 			boolean ended = process.waitFor(2, TimeUnit.MINUTES);
-			List<String> lines = Files.readAllLines(output);
+			List<String> lines = contentOf(output.toFile()).lines().toList();
 			assertThat(ended).as("exited: %s", lines).isTrue();
 			return lines;
 		}

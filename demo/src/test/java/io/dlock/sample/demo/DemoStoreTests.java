@@ -17,6 +17,7 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.contentOf;
 
 /**
  * Tests for {@link DemoStore}. Each test runs in a JVM whose {@code PATH} contains only
@@ -127,7 +128,7 @@ class DemoStoreTests {
 		finally {
 			process.destroy();
 		}
-		return Files.readString(output);
+		return contentOf(output.toFile());
 	}
 
 	static final class Main {

@@ -1,7 +1,6 @@
 package io.dlock.sample.demo;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -25,6 +24,7 @@ import org.openqa.selenium.WebElement;
 import org.openqa.selenium.chrome.ChromeDriver;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.contentOf;
 import static org.assertj.core.api.Assertions.fail;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -62,8 +62,8 @@ class DemoTests {
 				"-XX:-BytecodeVerificationRemote", "-Djava.io.tmpdir=" + directory, DemoLauncher.class.getName());
 		builder.environment().put("CLASSPATH", System.getProperty("java.class.path"));
 		launcher = builder.redirectErrorStream(true).redirectOutput(output.toFile()).start();
-		await().atMost(STARTUP_TIMEOUT).until(() -> Files.readString(output).contains("Ctrl-C"));
-		List<String> urls = URL.matcher(Files.readString(output)).results().map(MatchResult::group).toList();
+		await().atMost(STARTUP_TIMEOUT).until(() -> contentOf(output.toFile()).contains("Ctrl-C"));
+		List<String> urls = URL.matcher(contentOf(output.toFile())).results().map(MatchResult::group).toList();
 		assertThat(urls).hasSize(3);
 		browser.get(urls.get(0));
 		await().atMost(Duration.ofSeconds(30)).until(() -> instances("leader").size() == 1);
@@ -83,7 +83,7 @@ class DemoTests {
 	@Test
 	void logAndPageNameTheStoreAndLogNamesTheVersion() throws IOException {
 		await().until(() -> !text("#store b").isEmpty());
-		assertThat(Files.readString(output)).contains("Lock store: " + text("#store b"))
+		assertThat(contentOf(output.toFile())).contains("Lock store: " + text("#store b"))
 			.containsPattern("dlock \\d+\\.\\d+\\.\\d+");
 	}
 

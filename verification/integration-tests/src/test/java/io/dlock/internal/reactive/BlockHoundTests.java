@@ -2,7 +2,6 @@ package io.dlock.internal.reactive;
 
 import java.io.IOException;
 import java.lang.reflect.Method;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -36,6 +35,7 @@ import reactor.core.scheduler.Schedulers;
 import org.springframework.context.ConfigurableApplicationContext;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.contentOf;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.mockingDetails;
 
@@ -63,8 +63,8 @@ class BlockHoundTests {
 		Process process = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(output.toFile()).start();
 		this.applications.closeAfterTest(process::destroyForcibly);
 		int exitCode = process.waitFor();
-		assertThat(exitCode).withFailMessage(Files.readString(output)).isZero();
-		assertThat(Files.readAllLines(output)).filteredOn((line) -> line.startsWith(FINDING))
+		assertThat(exitCode).withFailMessage(contentOf(output.toFile())).isZero();
+		assertThat(contentOf(output.toFile()).lines()).filteredOn((line) -> line.startsWith(FINDING))
 			.singleElement()
 			.asString()
 			.contains("blockDeliberately");
