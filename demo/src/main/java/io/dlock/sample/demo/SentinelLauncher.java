@@ -102,7 +102,10 @@ final class SentinelLauncher {
 				command.addAll(List.of("--replicaof", RedisNode.HOST, Integer.toString(master.port())));
 			}
 		}
-		return new ProcessBuilder(command).directory(directory.toFile())
+		ProcessBuilder builder = new ProcessBuilder(command);
+		// Recent versions exit if the environment names a locale that is not installed.
+		builder.environment().put("LC_ALL", "C");
+		return builder.directory(directory.toFile())
 			.redirectErrorStream(true)
 			.redirectOutput(ProcessBuilder.Redirect.appendTo(directory.resolve("redis.log").toFile()));
 	}

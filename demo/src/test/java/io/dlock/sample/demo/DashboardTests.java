@@ -48,8 +48,9 @@ class DashboardTests {
 
 	@BeforeEach
 	void start(@TempDir Path directory) throws IOException {
-		this.redisServer = new ProcessBuilder(Programs.redisServer().toString(), "--bind", "127.0.0.1", "--port",
-				Integer.toString(this.port), "--appendonly", "yes", "--dir", directory.toString())
+		this.redisServer = new ProcessBuilder("env", "LC_ALL=C", Programs.redisServer().toString(), "--bind",
+				"127.0.0.1", "--port", Integer.toString(this.port), "--appendonly", "yes", "--dir",
+				directory.toString())
 			.redirectOutput(ProcessBuilder.Redirect.DISCARD)
 			.start();
 		this.browser = Browser.start();

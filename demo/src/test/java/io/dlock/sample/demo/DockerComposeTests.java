@@ -114,6 +114,7 @@ class DockerComposeTests {
 			.redirectOutput(directory.resolve("log").toFile());
 		((Map<?, ?>) service.get("environment"))
 			.forEach((key, value) -> builder.environment().put(key.toString(), withFreePorts(value.toString())));
+		builder.environment().put("LC_ALL", "C");
 		this.services.put(name, builder.start());
 	}
 

@@ -101,7 +101,7 @@ class RecommendedRedisTests {
 			.replaceAll(" (6379|6380) ", " " + PortAllocator.freePort() + " ")
 				+ "\nport %s\nbind 127.0.0.1\ndir %s\n".formatted(port, this.folder);
 		Path file = Files.writeString(this.folder.resolve("redis.conf"), text);
-		List<String> command = new ArrayList<>(List.of(RedisServer.executable().toString(), file.toString()));
+		List<String> command = new ArrayList<>(RedisServer.command(file.toString()));
 		if (configuration.contains("sentinel monitor")) {
 			command.add("--sentinel");
 		}

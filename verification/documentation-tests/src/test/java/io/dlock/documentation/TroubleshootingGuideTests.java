@@ -86,8 +86,7 @@ class TroubleshootingGuideTests {
 			.toList();
 		assertThat(commands).isNotEmpty();
 		int port = PortAllocator.freePort();
-		Process server = new ProcessBuilder(RedisServer.executable().toString(), "--port", "" + port, "--save", "")
-			.start();
+		Process server = new ProcessBuilder(RedisServer.command("--port", "" + port, "--save", "")).start();
 		try (ConfigurableApplicationContext leader = start(port);
 				ConfigurableApplicationContext follower = start(port);
 				RedisClient redis = RedisClient.create("redis://127.0.0.1:" + port)) {
