@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -97,6 +98,8 @@ class DashboardBrowserTests {
 		options.addArguments("--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
 				"--disable-background-networking", "--disable-component-update", "--disable-sync");
 		browser = new ChromeDriver(options);
+		// The dashboard formats dates and times in the browser's locale.
+		browser.executeCdpCommand("Emulation.setLocaleOverride", Map.of("locale", "en-US"));
 	}
 
 	private void open() {
