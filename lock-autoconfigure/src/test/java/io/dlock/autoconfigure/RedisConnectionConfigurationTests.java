@@ -385,6 +385,7 @@ class RedisConnectionConfigurationTests {
 					.doesNotReturn(network.eventExecutorGroup(), ClientResources::eventExecutorGroup);
 				assertThat(options(context).getDisconnectedBehavior()).isEqualTo(DisconnectedBehavior.REJECT_COMMANDS);
 			});
+		network.shutdown().syncUninterruptibly();
 	}
 
 	/** A typical example is {@code @RefreshScope}. */

@@ -14,6 +14,7 @@ import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.RedisStores;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.Parameter;
@@ -34,7 +35,8 @@ abstract class TwoInstancesTestSupport {
 	@RegisterExtension
 	static final RedisStores REDIS = new RedisStores();
 
-	private static final JdbcStores DATABASE = new JdbcStores("jdbc:h2:mem:two;DB_CLOSE_DELAY=-1", "");
+	@AutoClose
+	private final JdbcStores database = new JdbcStores("jdbc:h2:mem:two;DB_CLOSE_DELAY=-1", "");
 
 	final ExecutorService executor = Executors.newCachedThreadPool();
 
@@ -53,7 +55,7 @@ abstract class TwoInstancesTestSupport {
 		Supplier<LockStore> stores = switch (this.store) {
 			case IN_MEMORY -> memory::forAnotherInstance;
 			case REDIS -> REDIS::newStore;
-			case DATABASE -> DATABASE::newStore;
+			case DATABASE -> this.database::newStore;
 		};
 		this.registry = new DefaultLockRegistry(stores.get(), settings("here"), List.of());
 		this.elsewhere = new DefaultLockRegistry(stores.get(), settings("elsewhere"), List.of());

@@ -15,6 +15,7 @@ import io.dlock.internal.store.StoreClient;
 import io.dlock.testing.TcpProxy;
 import io.dlock.testing.TestConnectionFactories;
 import io.lettuce.core.resource.ClientResources;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -26,7 +27,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 @Tag("valkey")
 class RequestTimeoutTests extends RedisTestSupport {
 
-	/** Needs no shutdown, because its threads are daemons. */
+	@AutoClose("shutdown")
 	private final ClientResources shared = ClientResources.create();
 
 	/**

@@ -28,6 +28,7 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.ChannelPromise;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -58,6 +59,13 @@ class ManagedRedisTests {
 	final TestApplications applications = new TestApplications();
 
 	private final LettuceClientConfigurationBuilder client = LettuceClientConfiguration.builder();
+
+	@BeforeEach
+	void closeClientResourcesAfterTest() {
+		this.applications.closeAfterTest(() -> this.client.build()
+			.getClientResources()
+			.ifPresent((resources) -> resources.shutdown().syncUninterruptibly()));
+	}
 
 	/**
 	 * ElastiCache Serverless shards keys behind one address. A script may use only one
