@@ -6,7 +6,7 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Timestamp;
 import java.time.Instant;
-import java.util.Calendar;
+import java.util.GregorianCalendar;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -84,7 +84,7 @@ final class ExecutionRecorder {
 			statement.setString(1, key);
 			ResultSet row = statement.executeQuery();
 			row.next();
-			Timestamp expiresAt = row.getTimestamp("expires_at", Calendar.getInstance(TimeZone.getTimeZone("UTC")));
+			Timestamp expiresAt = row.getTimestamp("expires_at", new GregorianCalendar(TimeZone.getTimeZone("UTC")));
 			SerializedLock state = new SerializedLock(row.getString("holder"), row.getLong("token"),
 					(expiresAt != null) ? expiresAt.toInstant() : null, row.getBoolean("revoked"),
 					Objects.toString(row.getString("wait_queue"), ""), Objects.toString(row.getString("job_state"), ""),
