@@ -31,7 +31,7 @@ logging:
     io.dlock.internal.job.execution.ExecutionLogger: warn
     io.dlock.sample.InvoiceJob: warn
     io.dlock.sample.OrderImporter: warn
-    # Some JDKs for Windows lack the TCP keep-alive timings, and Netty would warn about them for every connection.
+    # Some JDKs for Windows do not support the extended TCP keep-alive options, so Netty would warn on every connection.
     io.netty.bootstrap.Bootstrap: error
   pattern:
     console: "%d{HH:mm:ss} ${dlock.instance-id}: %m%n%wEx"

@@ -72,9 +72,14 @@ function addInstance(port, index) {
 	append(header, 'br');
 	const buttons = ACTIONS.map(({ label, path, message }) => {
 		const button = append(header, 'button', label);
-		button.onclick = () => {
-			post(port, path);
+		button.onclick = async () => {
+			const clickedAt = Date.now();
 			showMessage(`${name} ${message}`);
+			await post(port, path);
+			// Windows can take longer than REQUEST_TIMEOUT to refuse a connection, which polling would report as a pause.
+			if (label === 'Kill') {
+				setState(instance, 'killed', clickedAt);
+			}
 		};
 		header.append(' ');
 		return button;
