@@ -62,9 +62,12 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 		for (int skewMillis : new int[] { -400, -150, 100, 400 }) {
 			start(Duration.ofMillis(skewMillis), CronJob.class);
 		}
-		awaitExecutions("job", 6);
+		awaitExecutions("job", 7);
 		closeNodes();
-		assertEachSecondRanOnce();
+		assertEachTimeRanOnce();
+		// The first execution waits for the connection, so it may overlap the next
+		// scheduled time, which is then skipped.
+		assertNoSecondWasSkipped(this.executions.scheduledMillis("job").stream().skip(1).toList());
 		long events = this.nodes.stream().mapToLong((node) -> node.events().events().size()).sum();
 		assertThat(events).as("lock events, which instances that skip must not publish")
 			.isLessThan(3L * this.executions.scheduledMillis("job").size());
@@ -260,7 +263,8 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 		}
 		awaitExecutions("job", 3);
 		closeNodes();
-		assertEachSecondRanOnce();
+		assertEachTimeRanOnce();
+		assertNoSecondWasSkipped(this.executions.scheduledMillis("job"));
 		assertThat(output).doesNotContain("LockStoreUnavailableException");
 	}
 
@@ -316,9 +320,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 		}
 	}
 
-	private void assertEachSecondRanOnce() {
-		assertEachTimeRanOnce();
-		List<Long> times = this.executions.scheduledMillis("job");
+	private static void assertNoSecondWasSkipped(List<Long> times) {
 		assertThat(times).as("scheduled times, without gaps")
 			.isEqualTo(LongStream.range(0, times.size()).mapToObj((i) -> times.get(0) + i * 1000).toList());
 	}
