@@ -23,8 +23,6 @@ import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
 import org.jspecify.annotations.Nullable;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 /**
  * Records job executions, each with the scheduled time that it claimed in the store.
  */
@@ -114,13 +112,6 @@ final class ExecutionRecorder {
 	/** Returns the scheduled times at which the job ran, in order. */
 	List<Long> scheduledMillis(String job) {
 		return countByScheduledTime(job).keySet().stream().map(Long::valueOf).sorted().toList();
-	}
-
-	/** Asserts that all instances together have run one execution per second. */
-	void assertOnePerSecond() {
-		int intervals = this.executions.size() - 1;
-		double seconds = (this.executions.get(intervals).startNanos() - this.executions.get(0).startNanos()) / 1e9;
-		assertThat((double) intervals).isBetween(seconds - 1.5, seconds + 1.5);
 	}
 
 	/**

@@ -1,24 +1,31 @@
 package io.dlock.internal.job;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.LongStream;
+import java.util.stream.IntStream;
 
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.annotation.SingletonJob;
+import io.dlock.history.ForwardingStore;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.job.history.ExecutionRecord;
 import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.internal.job.operations.JobReport;
+import io.dlock.internal.job.scheduling.JobSchedulingConfigurer;
+import io.dlock.internal.job.scheduling.JobTask;
+import io.dlock.internal.store.LockStore;
 import io.dlock.testing.Timing;
 import io.dlock.testing.application.TestApplication;
 import org.junit.jupiter.api.Tag;
@@ -30,6 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Bean;
@@ -57,6 +65,8 @@ import static org.awaitility.Awaitility.await;
 @Tag("database")
 class JobSchedulingTests extends MultiInstanceTestSupport {
 
+	private final ManualStoreClock storeClock = new ManualStoreClock();
+
 	@Test
 	void cronJobRunsOncePerScheduledTimeDespiteClockSkew() {
 		for (int skewMillis : new int[] { -400, -150, 100, 400 }) {
@@ -65,10 +75,27 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 		awaitExecutions("job", 7);
 		closeNodes();
 		assertEachTimeRanOnce();
-		// The first execution waits for the connection, so it may overlap the next
-		// scheduled time, which is then skipped.
-		assertNoSecondWasSkipped(this.executions.scheduledMillis("job").stream().skip(1).toList());
-		long events = this.nodes.stream().mapToLong((node) -> node.events().events().size()).sum();
+	}
+
+	/** Clock skew makes the triggers fire before or after the scheduled time. */
+	@ParameterizedTest
+	@ValueSource(classes = { HourlyCronJob.class, HourlyRateJob.class })
+	void noScheduledTimeIsSkippedOrRepeated(Class<?> job) {
+		startTwoWithManualClock(job);
+		for (int hour = 1; hour <= 6; hour++) {
+			fireTriggersAt(hour(hour).minusSeconds(60));
+			assertThat(this.executions.of("job")).hasSize(hour);
+			fireTriggersAt(hour(hour).minusMillis(400));
+			awaitExecutionFor(hour);
+			fireTriggersAt(hour(hour));
+			fireTriggersAt(hour(hour).plusSeconds(60));
+		}
+		closeNodes();
+		assertEachHourRanOnceThrough(6);
+		long events = this.nodes.stream()
+			.flatMap((node) -> node.events().events().stream())
+			.filter((event) -> event.getKey().equals("job"))
+			.count();
 		assertThat(events).as("lock events, which instances that skip must not publish")
 			.isLessThan(3L * this.executions.scheduledMillis("job").size());
 	}
@@ -115,7 +142,8 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 		}
 		awaitExecutions("job", 5);
 		closeNodes();
-		this.executions.assertOnePerSecond();
+		assertEachTimeRanOnce();
+		assertScheduledIntervalsAreAtLeast(Duration.ofSeconds(1));
 	}
 
 	@Test
@@ -136,10 +164,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 				.as("a 500 ms delay, less 10% tolerance")
 				.isGreaterThanOrEqualTo(Duration.ofMillis(450));
 		}
-		List<ExecutionRecorder.Execution> all = this.executions.all();
-		assertThat(Duration.ofNanos(all.get(all.size() - 1).startNanos() - all.get(0).startNanos())
-			.dividedBy(all.size() - 1)).as("the actual mean interval, allowing 50 ms for latency")
-			.isGreaterThan(Duration.ofMillis(600));
+		assertScheduledIntervalsAreAtLeast(Duration.ofMillis(200 + 450));
 	}
 
 	@Test
@@ -256,15 +281,14 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	@Test
 	@Tag("slow")
 	void jobRunsWhenConnectionIsLostJustBeforeScheduledTime(CapturedOutput output) {
-		startTwoAndAwaitExecutions();
-		for (int run = 0; run < 3; run++) {
-			Timing.sleep(Duration.ofMillis(Math.floorMod(990 - System.currentTimeMillis(), 1000)));
+		startTwoWithManualClock(HourlyCronJob.class);
+		for (int hour = 1; hour <= 3; hour++) {
 			killConnections();
+			fireTriggersAt(hour(hour));
+			awaitExecutionFor(hour);
 		}
-		awaitExecutions("job", 3);
 		closeNodes();
-		assertEachTimeRanOnce();
-		assertNoSecondWasSkipped(this.executions.scheduledMillis("job"));
+		assertEachHourRanOnceThrough(3);
 		assertThat(output).doesNotContain("LockStoreUnavailableException");
 	}
 
@@ -273,7 +297,7 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	@Timeout(value = 1, unit = TimeUnit.DAYS)
 	void locksAndJobsSurviveContinuousConnectionLoss(CapturedOutput output) {
 		server.cli("PING"); // Skips the test unless the locks are in Redis.
-		startTwoAndAwaitExecutions();
+		startTwoWithManualClock(HourlyCronJob.class);
 		LockRegistry locks = this.nodes.get(1).locks();
 		Lease held = locks.obtain("held").tryAcquire().orElseThrow();
 		ScheduledExecutorService killer = Executors.newSingleThreadScheduledExecutor();
@@ -284,33 +308,55 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 			killConnections();
 		}, 0, 50, TimeUnit.MILLISECONDS);
 		this.applications.closeAfterTest(killer::shutdownNow);
-		Duration time = Duration.parse(System.getProperty("soak", "PT1M"));
-		long end = System.nanoTime() + time.toNanos();
-		int locked = 0;
-		while (System.nanoTime() < end) {
-			assertThat(locks.holder("held")).isPresent();
-			// The lock is unavailable while the previous release is being retried.
-			locked += locks.obtain("other").tryCall(() -> 1).orElse(0);
+		// Each scheduled hour takes about one second.
+		int hours = (int) Duration.parse(System.getProperty("soak", "PT1M")).toSeconds();
+		for (int hour = 1; hour <= hours; hour++) {
+			long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(1);
+			fireTriggersAt(hour(hour));
+			for (int calls = 0; calls < 2 || System.nanoTime() < end; calls++) {
+				assertThat(locks.holder("held")).isPresent();
+				// The lock is unavailable while the previous release is being retried.
+				await().pollInSameThread().until(() -> locks.obtain("other").tryCall(() -> true).isPresent());
+			}
+			awaitExecutionFor(hour);
 		}
 		assertThat(killing.isDone()).as("connections are killed until the end").isFalse();
-		assertThat(this.executions.of("job")).as("executions while connections are killed")
-			.hasSizeGreaterThan((int) time.toSeconds() / 2);
 		killer.shutdownNow();
 		assertThat(held.isValid()).isTrue();
-		assertThat(locked).isGreaterThan((int) time.toSeconds());
 		closeNodes();
-		// The kills can delay a claim by a whole period, which skips that scheduled time.
-		assertEachTimeRanOnce();
+		assertEachHourRanOnceThrough(hours);
 		assertThat(output).doesNotContain("LockStoreUnavailableException");
 	}
 
-	/** Warms up two instances, so that both are connected and their classes loaded. */
-	private void startTwoAndAwaitExecutions() {
+	/** Starts two instances, and runs the job for hour 0. */
+	private void startTwoWithManualClock(Class<?> job) {
+		this.applications.registerBean(this.storeClock);
 		for (int i = 0; i < 2; i++) {
-			start(Duration.ZERO, CronJob.class);
+			start(Duration.ZERO, job).awaitConnected();
 		}
-		awaitExecutions("job", 3);
-		this.executions.all().clear();
+		fireTriggersAt(hour(0));
+		awaitExecutionFor(0);
+	}
+
+	private void fireTriggersAt(Instant storeTime) {
+		this.storeClock.time = storeTime;
+		for (TestApplication node : this.nodes) {
+			node.bean(JobSchedulingConfigurer.class).tasks().forEach(JobTask::run);
+		}
+	}
+
+	/**
+	 * Waits until the execution has ended, and lets the other instance fire first next.
+	 */
+	private void awaitExecutionFor(int hour) {
+		awaitExecutions("job", hour + 1);
+		await().until(() -> this.nodes.get(0).locks().holder("job").isEmpty());
+		Collections.rotate(this.nodes, 1);
+	}
+
+	/** Returns an hour that is far ahead of the schedulers' real clocks. */
+	private static Instant hour(int hour) {
+		return Instant.parse("2100-01-01T00:00:00Z").plus(Duration.ofHours(hour));
 	}
 
 	/** Synchronized with the recorder, whose own connection must not be killed. */
@@ -320,14 +366,69 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 		}
 	}
 
-	private static void assertNoSecondWasSkipped(List<Long> times) {
-		assertThat(times).as("scheduled times, without gaps")
-			.isEqualTo(LongStream.range(0, times.size()).mapToObj((i) -> times.get(0) + i * 1000).toList());
+	private void assertEachHourRanOnceThrough(int lastHour) {
+		assertEachTimeRanOnce();
+		assertThat(this.executions.scheduledMillis("job")).map(Instant::ofEpochMilli)
+			.isEqualTo(IntStream.rangeClosed(0, lastHour).mapToObj(JobSchedulingTests::hour).toList());
+	}
+
+	private void assertScheduledIntervalsAreAtLeast(Duration minimum) {
+		List<Long> times = this.executions.scheduledMillis("job");
+		for (int i = 1; i < times.size(); i++) {
+			assertThat(Duration.ofMillis(times.get(i) - times.get(i - 1))).isGreaterThanOrEqualTo(minimum);
+		}
 	}
 
 	private void assertEachTimeRanOnce() {
 		assertThat(this.executions.countByScheduledTime("job")).doesNotContainKey("null")
 			.allSatisfy((time, count) -> assertThat(count).isOne());
+	}
+
+	/**
+	 * Replaces the time that the store reports, which determines what is due. In real
+	 * time, a process pause could legitimately cause a scheduled time to be skipped.
+	 */
+	static class ManualStoreClock implements BeanPostProcessor {
+
+		private volatile Instant time = hour(0);
+
+		@Override
+		public Object postProcessAfterInitialization(Object bean, String name) {
+			if (!(bean instanceof LockStore store)) {
+				return bean;
+			}
+			return new ForwardingStore(store) {
+
+				@Override
+				public CompletionStage<LockStatus> describe(String key) {
+					// Read the time last, so that it is never older than the history.
+					return super.describe(key).thenApply((lock) -> new LockStatus(lock.holder(), lock.waiters(),
+							lock.metadata(), ManualStoreClock.this.time));
+				}
+
+			};
+		}
+
+	}
+
+	static class HourlyCronJob extends RecordedJob {
+
+		@SingletonJob(key = "job")
+		@Scheduled(cron = "@hourly", zone = "UTC")
+		void job() {
+			this.executions.record("job");
+		}
+
+	}
+
+	static class HourlyRateJob extends RecordedJob {
+
+		@SingletonJob(key = "job")
+		@Scheduled(fixedRate = 1, timeUnit = TimeUnit.HOURS)
+		void job() {
+			this.executions.record("job");
+		}
+
 	}
 
 	@EnableMethodSecurity

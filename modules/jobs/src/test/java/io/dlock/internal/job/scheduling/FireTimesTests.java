@@ -40,6 +40,16 @@ class FireTimesTests {
 		assertThat(Schedule.of(new FireTimes(new CronTrigger("* * * * * *"))).interval()).hasSeconds(1);
 	}
 
+	@Test
+	void nextExecutionReturnsEveryFireTime() {
+		FireTimes times = new FireTimes(new CronTrigger("* * * * * *"));
+		for (int second = 0; second < 6; second++) {
+			Instant previous = Instant.parse("2026-01-01T00:00:00Z").plusSeconds(second);
+			assertThat(times.nextExecution(new SimpleTriggerContext(previous, previous, previous)))
+				.isEqualTo(previous.plusSeconds(1));
+		}
+	}
+
 	/** In Berlin, 2:30 exists twice on 25 October 2026, and not at all on 29 March. */
 	@ParameterizedTest
 	@CsvSource({ "Europe/Berlin, 0 30 2 * * *, 2026-10-24T12:00:00Z, 2026-10-25T00:30:00Z, 2026-10-26T01:30:00Z",
