@@ -3,6 +3,7 @@ package io.dlock.internal.store.redis;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -33,6 +34,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.extension.ExtendWith;
 
+import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
@@ -42,6 +44,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static org.mockito.AdditionalAnswers.delegatesTo;
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.mockingDetails;
 
 /**
  * Tests for {@link ConfirmationBarrier}. Three proxies stand in for the sentinels. They
@@ -277,7 +282,9 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 		double renewing = commandsPerSentinelAndSecond(() -> client.renew(renewal));
 		double acquiring = commandsPerSentinelAndSecond(() -> client.acquire("other", 2, LONG_TTL));
 		assertThat(renewing).as("10 polls, and 4 commands to refresh the epoch").isLessThan(17);
-		assertThat(acquiring).as("100 polls at most").isBetween(17.0, 107.0);
+		assertThat(acquiring).as("100 polls at most").isLessThanOrEqualTo(107);
+		assertThat(sentinelsPolledEarly(client, () -> client.renew(renewal))).isZero();
+		assertThat(sentinelsPolledEarly(client, () -> client.acquire("other", 2, LONG_TTL))).isEqualTo(3);
 	}
 
 	@Test
@@ -286,7 +293,28 @@ class ConfirmationBarrierTests extends RedisTestSupport {
 		AcquireResult.Granted granted = client.acquire(KEY, 1, LONG_TTL);
 		RenewRequest renewal = client.renewal(KEY, 1, granted, Duration.ofMillis(499));
 		this.replica.kill();
-		assertThat(commandsPerSentinelAndSecond(() -> client.renew(renewal))).isBetween(17.0, 107.0);
+		assertThat(sentinelsPolledEarly(client, () -> client.renew(renewal))).isEqualTo(3);
+		assertThat(commandsPerSentinelAndSecond(() -> client.renew(renewal))).isLessThanOrEqualTo(107);
+	}
+
+	/**
+	 * Counts the sentinels for which the operation requests an early poll. The command
+	 * rate cannot show this, because it depends on the speed of the machine.
+	 */
+	@SuppressWarnings("unchecked")
+	private static long sentinelsPolledEarly(StoreClient client, Runnable operation) {
+		List<Object> pollers = (List<Object>) new DirectFieldAccessor(client.store())
+			.getPropertyValue("connector.failover.monitor.pollers");
+		List<Object> originals = List.copyOf(pollers);
+		List<?> spies = originals.stream().map((poller) -> mock(poller.getClass(), delegatesTo(poller))).toList();
+		Collections.copy(pollers, spies);
+		operation.run();
+		Collections.copy(pollers, originals);
+		return spies.stream()
+			.filter((spy) -> mockingDetails(spy).getInvocations()
+				.stream()
+				.anyMatch((call) -> call.getMethod().getName().equals("pollSoon")))
+			.count();
 	}
 
 	private double commandsPerSentinelAndSecond(Runnable operation) {

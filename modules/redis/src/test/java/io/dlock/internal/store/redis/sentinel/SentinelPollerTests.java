@@ -1,9 +1,14 @@
 package io.dlock.internal.store.redis.sentinel;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.ObjLongConsumer;
+import java.util.stream.IntStream;
 
 import io.dlock.testing.RedisServer;
 import io.lettuce.core.RedisClient;
@@ -44,16 +49,44 @@ class SentinelPollerTests {
 		try (RedisServer sentinel = RedisServer.startSentinel("sentinel monitor mymaster 127.0.0.1 1 1");
 				RedisClient client = RedisClient.create(this.resources)) {
 			CompletableFuture<MasterConfiguration> report = new CompletableFuture<>();
-			SentinelPoller poller = new SentinelPoller(() -> client, RedisURI.create(sentinel.host(), sentinel.port()),
-					Duration.ofMinutes(1), "mymaster", (master, requestedAt) -> report.complete(master), (failure) -> {
-					}, (state) -> {
-					});
+			SentinelPoller poller = poller(client, sentinel, (master, requestedAt) -> report.complete(master));
 			poller.start();
 			await().until(report::isDone);
 			poller.stop();
 			poller.awaitStop(Duration.ofSeconds(10));
 		}
 		assertThat(output).doesNotContain("Connection is already closed");
+	}
+
+	/** Regular polls are always a full interval apart, so one shorter gap is proof. */
+	@Test
+	void pollSoonDuringPollShortensInterval() throws InterruptedException {
+		try (RedisServer sentinel = RedisServer.startSentinel("sentinel monitor mymaster 127.0.0.1 1 1");
+				RedisClient client = RedisClient.create(this.resources)) {
+			List<Long> polls = new CopyOnWriteArrayList<>();
+			AtomicReference<SentinelPoller> poller = new AtomicReference<>();
+			poller.set(poller(client, sentinel, (master, requestedAt) -> {
+				polls.add(requestedAt);
+				poller.get().pollSoon();
+			}));
+			poller.get().start();
+			try {
+				await("an early poll").until(() -> IntStream.range(1, polls.size())
+					.anyMatch((i) -> polls.get(i) - polls.get(i - 1) < SentinelPoller.INTERVAL.toNanos() / 2));
+			}
+			finally {
+				poller.get().stop();
+				poller.get().awaitStop(Duration.ofSeconds(10));
+			}
+		}
+	}
+
+	private static SentinelPoller poller(RedisClient client, RedisServer sentinel,
+			ObjLongConsumer<MasterConfiguration> onReport) {
+		return new SentinelPoller(() -> client, RedisURI.create(sentinel.host(), sentinel.port()),
+				Duration.ofMinutes(1), "mymaster", onReport, (failure) -> {
+				}, (state) -> {
+				});
 	}
 
 	/** Delays the closing of each channel, as a busy event loop would. */
