@@ -49,6 +49,8 @@ class OverlappingHoldersTests {
 
 	private final AtomicInteger rejected = new AtomicInteger();
 
+	private final AtomicInteger unfinishedInstances = new AtomicInteger(INSTANCES);
+
 	@Test
 	void noPaymentIsLost() {
 		try (DatabaseServer server = DatabaseServer.start(); HikariDataSource database = new HikariDataSource()) {
@@ -58,10 +60,12 @@ class OverlappingHoldersTests {
 			server.execute(SchemaScripts.CREATE_FENCE_TABLE,
 					"CREATE TABLE account (id INT PRIMARY KEY, balance INT NOT NULL)",
 					"INSERT INTO account VALUES (1, 0)");
+			List<Instance> instances = IntStream.range(0, INSTANCES)
+				.mapToObj((i) -> new Instance(i, database, fence))
+				.toList();
 			CompletableFuture
-				.allOf(IntStream.range(0, INSTANCES)
-					.mapToObj((i) -> CompletableFuture.runAsync(() -> new Instance(i, database, fence).pay(),
-							ThreadPerTask.EXECUTOR))
+				.allOf(instances.stream()
+					.map((instance) -> CompletableFuture.runAsync(instance::pay, ThreadPerTask.EXECUTOR))
 					.toArray(CompletableFuture[]::new))
 				.join();
 			assertThat(server.queryForInt("SELECT balance FROM account")).isEqualTo(this.paid.get());
@@ -102,20 +106,33 @@ class OverlappingHoldersTests {
 		}
 
 		void pay() {
-			this.locks.start();
-			for (int i = 0; i < PAYMENTS; i++) {
-				int pattern = this.random.nextInt(4);
-				try {
-					do {
-						OverlappingHoldersTests.this.store.clear();
-					}
-					while (this.locks.obtain("account").tryCall(() -> payUnderLock(pattern)).isEmpty());
-				}
-				catch (ConcurrencyFailureException | LockLostException ex) {
-					OverlappingHoldersTests.this.rejected.incrementAndGet();
+			try {
+				this.locks.start();
+				for (int i = 0; i < PAYMENTS; i++) {
+					payOnce();
 				}
 			}
+			finally {
+				OverlappingHoldersTests.this.unfinishedInstances.decrementAndGet();
+			}
+			// Otherwise, a slow instance would make its payments without any contention.
+			while (OverlappingHoldersTests.this.unfinishedInstances.get() > 0) {
+				payOnce();
+			}
 			this.locks.stop(Duration.ZERO, Duration.ofSeconds(2));
+		}
+
+		private void payOnce() {
+			int pattern = this.random.nextInt(4);
+			try {
+				do {
+					OverlappingHoldersTests.this.store.clear();
+				}
+				while (this.locks.obtain("account").tryCall(() -> payUnderLock(pattern)).isEmpty());
+			}
+			catch (ConcurrencyFailureException | LockLostException ex) {
+				OverlappingHoldersTests.this.rejected.incrementAndGet();
+			}
 		}
 
 		private String payUnderLock(int pattern) {
