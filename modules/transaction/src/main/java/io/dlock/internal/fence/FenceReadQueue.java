@@ -10,6 +10,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
+import io.dlock.internal.sql.Query;
+
 /**
  * Pending reads of the fence table on the store's connection. They are batched, so that
  * many transactions that begin at the same time do not delay renewals. Confined to the
@@ -56,16 +58,6 @@ public final class FenceReadQueue {
 			}
 			return rows;
 		}
-	}
-
-	/**
-	 * Executes a query on the store's connection. It needs a timeout, because it blocks
-	 * if another session has locked the table.
-	 */
-	public interface Query {
-
-		Statement execute(String sql, List<String> parameters) throws SQLException;
-
 	}
 
 	private record Read(String id, CompletableFuture<FenceRow> result) {

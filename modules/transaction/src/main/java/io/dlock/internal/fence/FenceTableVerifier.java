@@ -1,8 +1,10 @@
 package io.dlock.internal.fence;
 
 import java.sql.Connection;
+import java.sql.PreparedStatement;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.List;
 import java.util.Locale;
 
 import javax.sql.DataSource;
@@ -11,8 +13,10 @@ import com.zaxxer.hikari.HikariDataSource;
 import io.dlock.internal.sql.Dialect;
 import io.dlock.internal.sql.SchemaInitializationMode;
 import io.dlock.internal.sql.SchemaScript;
+import io.dlock.internal.sql.SqlErrors;
 import io.dlock.internal.sql.TableCreator;
 import io.dlock.internal.sql.TableCreator.Table;
+import io.dlock.internal.sql.TableValidator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -20,14 +24,15 @@ import org.slf4j.LoggerFactory;
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
 import org.springframework.core.NestedExceptionUtils;
 import org.springframework.jdbc.BadSqlGrammarException;
+import org.springframework.jdbc.core.ArgumentPreparedStatementSetter;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.util.ClassUtils;
 
 /**
- * Verifies the table of {@code dlock.fence.table} at startup, and has the
- * {@link TableCreator} add it if it is missing.
+ * Verifies the table of {@code dlock.fence.table} at startup. The {@link TableCreator}
+ * adds it if it is missing, and the {@link TableValidator} checks its definition.
  */
 public final class FenceTableVerifier {
 
@@ -58,6 +63,7 @@ public final class FenceTableVerifier {
 		try (Connection connection = this.dataSource.getConnection()) {
 			connection.setAutoCommit(true);
 			verifyOrCreate(connection);
+			validate(connection);
 			return isSinglePool(this.dataSource) ? qualifiedName(connection) : this.table;
 		}
 		catch (InvalidConfigurationPropertyValueException ex) {
@@ -65,8 +71,8 @@ public final class FenceTableVerifier {
 		}
 		catch (SQLException | RuntimeException ex) {
 			logger.warn(
-					"Could not verify fence table {} at startup. It will be verified by the first transaction"
-							+ " under a lock: {}",
+					"Could not verify fence table {} at startup. Transactions under a lock will use it"
+							+ " without a check of its definition: {}",
 					this.table, NestedExceptionUtils.getMostSpecificCause(ex).getMessage());
 			return this.table;
 		}
@@ -85,6 +91,29 @@ public final class FenceTableVerifier {
 							+ " dlock_fence. To fence a different DataSource, set dlock.fence.data-sources.")
 						.formatted(connection.getCatalog(), failure, explanation, SchemaScript.of(connection)));
 		}
+	}
+
+	private void validate(Connection connection) throws SQLException {
+		try {
+			new TableValidator().validate(connection, (sql, parameters) -> execute(connection, sql, parameters),
+					Table.FENCE, this.table);
+		}
+		catch (SQLException ex) {
+			if (SqlErrors.isUnsafeTable(ex)) {
+				throw new InvalidConfigurationPropertyValueException("dlock.fence.table", this.table,
+						"In database %s: %s".formatted(connection.getCatalog(), ex.getMessage()));
+			}
+			throw ex;
+		}
+	}
+
+	/** If the query fails, its statement is closed with the connection. */
+	private static Statement execute(Connection connection, String sql, List<String> parameters) throws SQLException {
+		PreparedStatement statement = connection.prepareStatement(sql);
+		statement.setQueryTimeout(QUERY_TIMEOUT_SECONDS);
+		new ArgumentPreparedStatementSetter(parameters.toArray()).setValues(statement);
+		statement.execute();
+		return statement;
 	}
 
 	private @Nullable String findReadFailure(Connection connection) {

@@ -1,10 +1,12 @@
 package io.dlock.internal.sql;
 
 import java.sql.Connection;
+import java.sql.DatabaseMetaData;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.ResultSetMetaData;
 import java.sql.SQLException;
+import java.sql.SQLFeatureNotSupportedException;
 import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
@@ -126,7 +128,7 @@ final class H2Dialect implements StoreDialect {
 	}
 
 	@Override
-	public String deleteFrom(String table) {
+	public String deleteFrom(String table, String index) {
 		return "DELETE FROM " + table;
 	}
 
@@ -158,6 +160,20 @@ final class H2Dialect implements StoreDialect {
 	@Override
 	public String schemaOf(ResultSetMetaData columns, int column) throws SQLException {
 		return columns.getSchemaName(column);
+	}
+
+	@Override
+	public Structure describe(Connection connection, Query query, String table, ResultSet rows) throws SQLException {
+		String schema = rows.getMetaData().getSchemaName(1);
+		String name = rows.getMetaData().getTableName(1);
+		DatabaseMetaData metaData = connection.getMetaData();
+		try (ResultSet tables = metaData.getTables(null, schema, name, null);
+				ResultSet indexes = metaData.getIndexInfo(null, schema, name, true, true)) {
+			if (!tables.next()) {
+				throw new SQLFeatureNotSupportedException("The driver does not list the table");
+			}
+			return new Structure(TableValidator.findIndexOnId(indexes, "INDEX_NAME"), null);
+		}
 	}
 
 }

@@ -5,12 +5,14 @@ import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.ResultSetMetaData;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Locale;
+import java.util.regex.Pattern;
 
 import org.jspecify.annotations.Nullable;
 
@@ -26,6 +28,8 @@ final class MySqlDialect implements StoreDialect {
 	private static final DateTimeFormatter DATETIME = DateTimeFormatter
 		.ofPattern("uuuu-MM-dd HH:mm:ss.SSSSSS", Locale.ROOT)
 		.withZone(ZoneOffset.UTC);
+
+	private static final Pattern OTHER_ENGINE = Pattern.compile("\n\\).*? ENGINE=(?!InnoDB)");
 
 	@Override
 	public String platform() {
@@ -127,7 +131,7 @@ final class MySqlDialect implements StoreDialect {
 		// Without the hints, MySQL scans the table and blocks on each locked row.
 		// Without LIMIT, it merges the subquery into the update and also blocks.
 		return "UPDATE (SELECT id AS free FROM " + table + " WHERE %2$s LIMIT 1000 FOR UPDATE SKIP LOCKED) found"
-				+ " STRAIGHT_JOIN " + table + " FORCE INDEX (PRIMARY) ON id = free SET %1$s";
+				+ " STRAIGHT_JOIN " + table + " FORCE INDEX (`%3$s`) ON id = free SET %1$s";
 	}
 
 	@Override
@@ -150,13 +154,13 @@ final class MySqlDialect implements StoreDialect {
 		// table on disk. The query timeout is set again because this SET STATEMENT
 		// replaces the one from MariaDB's driver.
 		return "SET STATEMENT innodb_lock_wait_timeout = 0, max_statement_time = " + TIMEOUT_SECONDS + " FOR UPDATE "
-				+ table + " FORCE INDEX (PRIMARY) SET %s WHERE %s";
+				+ table + " FORCE INDEX (`%3$s`) SET %1$s WHERE %2$s";
 	}
 
 	@Override
-	public String deleteFrom(String table) {
+	public String deleteFrom(String table, String index) {
 		// Without the hint, MySQL scans a small table and blocks on each locked row.
-		return "DELETE %1$s FROM %1$s FORCE INDEX (PRIMARY)".formatted(table);
+		return "DELETE %1$s FROM %1$s FORCE INDEX (`%2$s`)".formatted(table, index);
 	}
 
 	@Override
@@ -188,6 +192,18 @@ final class MySqlDialect implements StoreDialect {
 	@Override
 	public String schemaOf(ResultSetMetaData columns, int column) throws SQLException {
 		return columns.getSchemaName(column);
+	}
+
+	@Override
+	public Structure describe(Connection connection, Query query, String table, ResultSet rows) throws SQLException {
+		try (Statement indexes = query.execute("SHOW INDEX FROM " + table, List.of());
+				Statement definition = query.execute("SHOW CREATE TABLE " + table, List.of());
+				ResultSet ddl = definition.getResultSet()) {
+			// MyISAM, for example, does not keep the fence row locked until the commit.
+			boolean otherEngine = ddl.next() && OTHER_ENGINE.matcher(ddl.getString(2)).find();
+			return new Structure(TableValidator.findIndexOnId(indexes.getResultSet(), "Key_name"),
+					otherEngine ? "It does not use InnoDB. Run: ALTER TABLE " + table + " ENGINE = InnoDB;" : null);
+		}
 	}
 
 }

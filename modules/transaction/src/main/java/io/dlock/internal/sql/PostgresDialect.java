@@ -5,6 +5,7 @@ import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.ResultSetMetaData;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
@@ -142,7 +143,10 @@ final class PostgresDialect implements StoreDialect {
 
 	@Override
 	public String insertIfAbsent(String insert) {
-		return insert + " ON CONFLICT DO NOTHING"; // Avoids an error in the server log.
+		// Avoids an error in the server log. With a conflict target, the insert fails
+		// while the key is missing, as it is during a restore, instead of adding
+		// duplicates.
+		return insert + " ON CONFLICT (id) DO NOTHING";
 	}
 
 	@Override
@@ -153,8 +157,8 @@ final class PostgresDialect implements StoreDialect {
 
 	@Override
 	public String updateOne(String table) {
-		// 25% faster than updateMany.
-		return "UPDATE " + table + " SET %1$s WHERE ctid = (SELECT ctid FROM " + table
+		// 25% faster than updateMany. A ctid is unique only within its partition.
+		return "UPDATE " + table + " SET %1$s WHERE (tableoid, ctid) = (SELECT tableoid, ctid FROM " + table
 				+ " WHERE %2$s FOR UPDATE SKIP LOCKED)";
 	}
 
@@ -169,7 +173,7 @@ final class PostgresDialect implements StoreDialect {
 	}
 
 	@Override
-	public String deleteFrom(String table) {
+	public String deleteFrom(String table, String index) {
 		return "DELETE FROM " + table;
 	}
 
@@ -205,6 +209,31 @@ final class PostgresDialect implements StoreDialect {
 	@Override
 	public String schemaOf(ResultSetMetaData columns, int column) throws SQLException {
 		return columns.unwrap(PGResultSetMetaData.class).getBaseSchemaName(column);
+	}
+
+	@Override
+	public Structure describe(Connection connection, Query query, String table, ResultSet rows) throws SQLException {
+		// JDBC's metadata does not reveal whether an index is invalid or deferrable.
+		// ON CONFLICT fails if any matching index is deferrable, so such a one comes
+		// first.
+		String sql = """
+				SELECT indexrelid::regclass::text AS name, NOT indimmediate AS deferred, relpersistence = 'u' AS unlogged
+				FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid AND attname = 'id'
+				LEFT JOIN pg_index ON indrelid = attrelid AND indisunique AND indisvalid AND indpred IS NULL
+				AND indnkeyatts = 1 AND indkey[0] = attnum WHERE pg_class.oid = to_regclass(?) ORDER BY indimmediate""";
+		try (Statement statement = query.execute(sql, List.of(table)); ResultSet row = statement.getResultSet()) {
+			if (!row.next()) {
+				throw new SQLException("Table '" + table + "' does not exist", SqlErrors.UNDEFINED_TABLE);
+			}
+			String defect = null;
+			if (row.getBoolean("deferred")) {
+				defect = "Its key on 'id' is deferrable. Recreate that constraint without DEFERRABLE.";
+			}
+			else if (row.getBoolean("unlogged")) {
+				defect = "It is unlogged, so a crash would empty it. Run: ALTER TABLE " + table + " SET LOGGED;";
+			}
+			return new Structure(row.getString("name"), defect);
+		}
 	}
 
 }

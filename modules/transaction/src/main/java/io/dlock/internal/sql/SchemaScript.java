@@ -8,6 +8,8 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Objects;
 
+import io.dlock.internal.sql.TableCreator.Table;
+
 /**
  * The DDL script for one kind of database. The scripts in the jar are the only definition
  * of dlock's tables. Instances are immutable.
@@ -51,6 +53,12 @@ public final class SchemaScript {
 	 */
 	public String createFenceTable(String name) {
 		return statement("dlock_fence", name);
+	}
+
+	/** Returns the type and constraints of a column, such as {@code BIGINT NOT NULL}. */
+	String columnDefinition(Table table, String column) {
+		String name = (table == Table.LOCKS) ? "dlock_locks" : "dlock_fence";
+		return statement(name, name).replaceFirst("(?s).*?\\s" + column + "\\s+([^,]+),.*", "$1");
 	}
 
 	private String statement(String defaultName, String name) {

@@ -18,6 +18,10 @@ public final class SqlErrors {
 
 	public static final String UNDEFINED_TABLE = "42P01";
 
+	static final String INVALID_TABLE_DEFINITION = "42P16";
+
+	private static final String POSTGRES_NO_CONFLICT_TARGET = "42P10";
+
 	private static final String CONNECTION_REJECTED = "08004";
 
 	private static final int MARIADB_RECORD_CHANGED = 1020;
@@ -25,6 +29,8 @@ public final class SqlErrors {
 	private static final int MYSQL_SYNTAX_ERROR = 1064;
 
 	private static final int MYSQL_TABLE_ACCESS_DENIED = 1142;
+
+	private static final int MYSQL_NO_SUCH_INDEX = 1176;
 
 	private static final int MYSQL_LOCK_WAIT_TIMEOUT = 1205;
 
@@ -54,6 +60,12 @@ public final class SqlErrors {
 
 	public static boolean isMissingTable(SQLException ex) {
 		return hasState(ex, UNDEFINED_TABLE, "42S0");
+	}
+
+	/** Returns whether a table has lost its key, or has failed its validation. */
+	public static boolean isUnsafeTable(SQLException ex) {
+		return hasState(ex, INVALID_TABLE_DEFINITION, POSTGRES_NO_CONFLICT_TARGET)
+				|| ex.getErrorCode() == MYSQL_NO_SUCH_INDEX;
 	}
 
 	/** MySQL does not tell a user without privileges on a table whether it exists. */

@@ -60,7 +60,7 @@ public interface StoreDialect extends Dialect {
 
 	/**
 	 * Returns the template of an update that skips locked rows. Its format arguments are
-	 * the assignments and the condition.
+	 * the assignments, the condition and the {@linkplain Structure#index() index} to use.
 	 */
 	String updateMany(String table);
 
@@ -81,10 +81,10 @@ public interface StoreDialect extends Dialect {
 	@Nullable String updateWithoutWaiting(Connection connection, String table) throws SQLException;
 
 	/**
-	 * Returns a {@code DELETE} statement that uses the primary key, without its
+	 * Returns a {@code DELETE} statement that uses the given index, without its
 	 * {@code WHERE} clause.
 	 */
-	String deleteFrom(String table);
+	String deleteFrom(String table, String index);
 
 	/** Returns an expression whose value differs between server processes. */
 	String serverIdentity();
@@ -112,6 +112,12 @@ public interface StoreDialect extends Dialect {
 	 * Returns the schema of a column's table, which is empty if it has only a catalog.
 	 */
 	String schemaOf(ResultSetMetaData columns, int column) throws SQLException;
+
+	/**
+	 * Describes a table for the {@link TableValidator}.
+	 * @param rows the result of a query on that table
+	 */
+	Structure describe(Connection connection, Query query, String table, ResultSet rows) throws SQLException;
 
 	/** What a statement needs. A dialect ignores the options that do not apply to it. */
 	enum StatementOption {
@@ -144,6 +150,15 @@ public interface StoreDialect extends Dialect {
 	 * @param marker the text by which the store recognizes its statements in the result
 	 */
 	record ActivityQuery(String sql, String marker) {
+	}
+
+	/**
+	 * How a table is stored.
+	 *
+	 * @param index the name of a unique index on {@code id} alone, if there is one
+	 * @param defect a problem that is specific to the database, and its repair
+	 */
+	record Structure(@Nullable String index, @Nullable String defect) {
 	}
 
 }

@@ -4,9 +4,11 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 
+import io.dlock.internal.sql.SqlErrors;
 import io.dlock.internal.store.StoreTimer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -38,6 +40,8 @@ final class ConnectionRefresher {
 	private final Thread thread = StoreTimer.newThread("dlock-jdbc-refresh", this::run);
 
 	private final AtomicReference<@Nullable VerifiedConnection> ready = new AtomicReference<>();
+
+	private final AtomicBoolean foundUnsafeTable = new AtomicBoolean();
 
 	private volatile boolean requested;
 
@@ -78,6 +82,11 @@ final class ConnectionRefresher {
 	/** Returns a replacement, which the caller then owns, or null if none is ready. */
 	@Nullable VerifiedConnection poll() {
 		return this.ready.getAndSet(null);
+	}
+
+	/** Returns whether a replacement has led to an unsafe table since the last call. */
+	boolean pollUnsafeTable() {
+		return this.foundUnsafeTable.getAndSet(false);
 	}
 
 	/** Requests a replacement before the connection reaches its lifetime. */
@@ -143,6 +152,9 @@ final class ConnectionRefresher {
 	}
 
 	private void retryLater(Throwable cause) {
+		if (cause instanceof SQLException ex && SqlErrors.isUnsafeTable(ex)) {
+			this.foundUnsafeTable.set(true);
+		}
 		if (this.retryDelay.isZero() && !this.closed) {
 			logger.warn("Failed to open a new database connection for locks ({}). Keeping the current one and retrying",
 					(cause instanceof SQLException) ? cause.getMessage() : cause.toString());

@@ -10,6 +10,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 import io.dlock.internal.sql.SqlErrors;
+import io.dlock.internal.sql.TableValidator;
 import io.dlock.internal.store.Blocking;
 import io.dlock.internal.store.StoreTimer;
 
@@ -45,6 +46,8 @@ final class JdbcConnector {
 	private final BooleanSupplier closed;
 
 	private final AtomicInteger pendingLogins = new AtomicInteger();
+
+	private final TableValidator validator = new TableValidator();
 
 	/** Shared by all calls of {@link #connect()}. */
 	private final LoginSeries sessionLogins = new LoginSeries();
@@ -88,6 +91,11 @@ final class JdbcConnector {
 		return verify(attemptLogin(new LoginSeries(), EXTRA_TIME_FOR_REPLACEMENT), false);
 	}
 
+	/** Verifies the tables of a connection that is in use, and closes it on failure. */
+	void verifyAgain(VerifiedConnection connection) throws SQLException {
+		verify(connection.table(), false);
+	}
+
 	/**
 	 * Waits before the next attempt. The delay only grows while logins are rejected,
 	 * because the server logs each of them. An unreachable server is retried quickly.
@@ -122,7 +130,7 @@ final class JdbcConnector {
 			if (reconnect) {
 				table.assertNoAbandonedStatement();
 			}
-			return VerifiedConnection.verify(this.settings, table);
+			return VerifiedConnection.verify(this.settings, table, this.validator);
 		}
 		catch (Throwable ex) {
 			table.close();

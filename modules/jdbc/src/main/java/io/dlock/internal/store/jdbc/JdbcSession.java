@@ -225,6 +225,10 @@ final class JdbcSession implements JdbcFence.Store {
 					// Reconnect immediately. Pending commands wait for the connection.
 					return;
 				}
+				if (refresher.pollUnsafeTable()) {
+					// The current connection may be using the same table.
+					this.connector.verifyAgain(current);
+				}
 				runPendingWork(current.table(), refresher);
 			}
 		}

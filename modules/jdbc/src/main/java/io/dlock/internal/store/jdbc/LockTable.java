@@ -42,6 +42,11 @@ final class LockTable implements AutoCloseable {
 
 	private static final int VALIDATION_TIMEOUT_SECONDS = 2;
 
+	/**
+	 * The name of the primary key in MySQL, which is the only dialect with index hints.
+	 */
+	private static final String DEFAULT_INDEX = "PRIMARY";
+
 	private final Connection connection;
 
 	private final String name;
@@ -59,6 +64,10 @@ final class LockTable implements AutoCloseable {
 
 	/** The template of the update to try first, if the dialect has one. */
 	private final @Nullable String updateWithoutWaiting;
+
+	private String index = DEFAULT_INDEX;
+
+	private String fenceIndex = DEFAULT_INDEX;
 
 	/** The database's time at the latest read. */
 	private Instant now = Instant.EPOCH;
@@ -85,6 +94,12 @@ final class LockTable implements AutoCloseable {
 				List.of("id", "version", "name", "holder", "token", this.dialect.selectTimestamp("expires_at"),
 						"revoked", "wait_queue", "job_state", this.dialect.selectTimestamp("delete_after")));
 		this.updateWithoutWaiting = this.dialect.updateWithoutWaiting(connection, name);
+	}
+
+	/** Sets the unique indexes on {@code id}, which need not be the primary keys. */
+	void useIndexes(@Nullable String index, @Nullable String fenceIndex) {
+		this.index = Objects.requireNonNullElse(index, DEFAULT_INDEX);
+		this.fenceIndex = Objects.requireNonNullElse(fenceIndex, DEFAULT_INDEX);
 	}
 
 	/**
@@ -209,7 +224,8 @@ final class LockTable implements AutoCloseable {
 		}
 		if (this.updateWithoutWaiting != null) {
 			try {
-				return update(StatementOption.NONE, this.updateWithoutWaiting.formatted(assignments, condition),
+				return update(StatementOption.NONE,
+						this.updateWithoutWaiting.formatted(assignments, condition, this.index),
 						concat(values, conditionValues));
 			}
 			catch (SQLException ex) {
@@ -223,7 +239,7 @@ final class LockTable implements AutoCloseable {
 			}
 		}
 		String template = singleRow ? this.dialect.updateOne(this.name) : this.dialect.updateMany(this.name);
-		return update(option, template.formatted(assignments, condition),
+		return update(option, template.formatted(assignments, condition, this.index),
 				this.dialect.hasConditionFirst() ? concat(conditionValues, values) : concat(values, conditionValues));
 	}
 
@@ -350,17 +366,16 @@ final class LockTable implements AutoCloseable {
 			return;
 		}
 		readClock();
-		delete(this.name, "delete_after < ?", this.now, ids);
+		delete(this.dialect.deleteFrom(this.name, this.index), "delete_after < ?", this.now, ids);
 		// A lock that was acquired again in the meantime keeps its fence row.
 		String lockDeleted = "NOT EXISTS (SELECT 1 FROM %s used WHERE used.id = %s.id)".formatted(this.name, fence);
-		delete(fence, "token < ? AND " + lockDeleted, lastReadMicros(), ids);
+		delete(this.dialect.deleteFrom(fence, this.fenceIndex), "token < ? AND " + lockDeleted, lastReadMicros(), ids);
 	}
 
-	private void delete(String table, String condition, Object cutoff, List<String> ids) throws SQLException {
+	private void delete(String deleteFrom, String condition, Object cutoff, List<String> ids) throws SQLException {
 		List<Object> values = new ArrayList<>(ids);
 		values.add(0, cutoff);
-		update(StatementOption.MAY_BLOCK,
-				this.dialect.deleteFrom(table) + " WHERE " + condition + " AND id IN " + placeholders(ids.size()),
+		update(StatementOption.MAY_BLOCK, deleteFrom + " WHERE " + condition + " AND id IN " + placeholders(ids.size()),
 				values);
 	}
 

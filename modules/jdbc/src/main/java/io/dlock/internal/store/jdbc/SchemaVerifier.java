@@ -15,12 +15,15 @@ import io.dlock.internal.sql.StoreDialect;
 import io.dlock.internal.sql.StoreDialect.StatementOption;
 import io.dlock.internal.sql.TableCreator;
 import io.dlock.internal.sql.TableCreator.Table;
+import io.dlock.internal.sql.TableValidator;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Verifies that a new connection can use the lock and fence tables, and has the
- * {@link TableCreator} add missing ones. This happens when the store connects, after the
- * application's migrations have run. No DDL is sent for a table that exists, so the user
- * needs no {@code CREATE} privilege then.
+ * Verifies that a new connection can use the lock and fence tables. The
+ * {@link TableCreator} adds missing ones, and the {@link TableValidator} checks their
+ * definitions. This happens when the store connects, after the application's migrations
+ * have run. No DDL is sent for a table that exists, so the user needs no {@code CREATE}
+ * privilege then.
  */
 final class SchemaVerifier {
 
@@ -32,7 +35,10 @@ final class SchemaVerifier {
 
 	private final SchemaScript script;
 
-	SchemaVerifier(JdbcStoreSettings settings, LockTable locks) throws SQLException {
+	private final TableValidator validator;
+
+	SchemaVerifier(JdbcStoreSettings settings, LockTable locks, TableValidator validator) throws SQLException {
+		this.validator = validator;
 		this.settings = settings;
 		this.locks = locks;
 		this.dialect = locks.dialect;
@@ -41,24 +47,28 @@ final class SchemaVerifier {
 
 	/** Returns where the tables are, which can depend on the user of the connection. */
 	Tables verify() throws SQLException {
+		Tables tables;
 		try {
 			createIfMissing(this.settings.table(), Table.LOCKS);
 			createIfMissing(this.settings.fenceTable(), Table.FENCE);
-			return checkAccess();
+			tables = checkAccess();
 		}
 		catch (SQLException ex) {
-			throw explain(ex);
+			throw explain(ex, this.settings.table());
 		}
+		this.locks.useIndexes(validate(this.settings.table(), Table.LOCKS),
+				validate(this.settings.fenceTable(), Table.FENCE));
+		return tables;
 	}
 
-	private SQLException explain(SQLException ex) {
+	private SQLException explain(SQLException ex, String table) {
 		if (SqlErrors.isMySqlSyntaxError(ex)) {
 			return new SQLException("dlock requires MySQL 8.0.1 or MariaDB 10.6, which support SKIP LOCKED",
 					ex.getSQLState(), ex);
 		}
 		if (SqlErrors.isMissingColumn(ex)) {
-			return new SQLException("Table '%s' does not have the columns that %s defines (%s)"
-				.formatted(this.settings.table(), this.script, ex.getMessage()), ex.getSQLState(), ex);
+			return new SQLException("Table '%s' does not have the columns that %s defines (%s)".formatted(table,
+					this.script, ex.getMessage()), ex.getSQLState(), ex);
 		}
 		if (SqlErrors.isMissingOrDeniedTable(ex)) {
 			return new SQLException("%s. %s".formatted(ex.getMessage(), remedy()), ex.getSQLState(), ex);
@@ -135,6 +145,17 @@ final class SchemaVerifier {
 			String quote = connection.getMetaData().getIdentifierQuoteString();
 			return new Tables(lockTable.replace("..", "."),
 					quote + schema + quote + "." + withoutSchema(this.settings.fenceTable()));
+		}
+	}
+
+	private @Nullable String validate(String table, Table definition) throws SQLException {
+		try {
+			return this.validator.validate(this.locks.connection(),
+					(sql, parameters) -> this.locks.execute(StatementOption.MAY_BLOCK, sql, parameters), definition,
+					table);
+		}
+		catch (SQLException ex) {
+			throw explain(ex, table);
 		}
 	}
 

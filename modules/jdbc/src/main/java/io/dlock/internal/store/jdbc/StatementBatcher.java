@@ -133,7 +133,7 @@ final class StatementBatcher {
 				runBatch(table, remaining.subList(middle, remaining.size()));
 				return;
 			}
-			if (SqlErrors.isMissingTable(ex) || !table.isUsableAfter(ex)) {
+			if (SqlErrors.isMissingTable(ex) || SqlErrors.isUnsafeTable(ex) || !table.isUsableAfter(ex)) {
 				throw ex;
 			}
 			remaining.forEach((operation) -> retryOrFail(operation, ex));

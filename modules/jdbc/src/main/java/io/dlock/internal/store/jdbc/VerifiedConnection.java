@@ -3,9 +3,11 @@ package io.dlock.internal.store.jdbc;
 import java.sql.SQLException;
 
 import io.dlock.internal.fence.JdbcFence;
+import io.dlock.internal.sql.TableValidator;
 
 /**
- * A connection to a writable server on which the tables exist and are accessible.
+ * A connection to a writable server on which the tables exist, are accessible and have a
+ * safe definition.
  *
  * @param table the lock table, which owns the connection
  * @param tables where the tables are
@@ -15,8 +17,9 @@ import io.dlock.internal.fence.JdbcFence;
 record VerifiedConnection(LockTable table, SchemaVerifier.Tables tables, String server, String address) {
 
 	/** Verifies a new connection, and creates missing tables if the settings allow it. */
-	static VerifiedConnection verify(JdbcStoreSettings settings, LockTable table) throws SQLException {
-		SchemaVerifier.Tables tables = new SchemaVerifier(settings, table).verify();
+	static VerifiedConnection verify(JdbcStoreSettings settings, LockTable table, TableValidator validator)
+			throws SQLException {
+		SchemaVerifier.Tables tables = new SchemaVerifier(settings, table, validator).verify();
 		table.pollDenied(); // The query for a table that did not exist yet has failed.
 		return new VerifiedConnection(table, tables, table.serverIdentity(), JdbcFence.address(table.connection()));
 	}

@@ -1,19 +1,29 @@
 package io.dlock.internal.store.jdbc;
 
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.SQLFeatureNotSupportedException;
+import java.sql.SQLTimeoutException;
+import java.sql.Statement;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.TimeZone;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 import javax.sql.DataSource;
 
 import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
+import io.dlock.internal.fence.FenceTableVerifier;
+import io.dlock.internal.sql.RowId;
 import io.dlock.internal.sql.SchemaInitializationMode;
 import io.dlock.internal.sql.StoreDialect.StatementOption;
+import io.dlock.internal.sql.TableCreator.Table;
+import io.dlock.internal.sql.TableValidator;
 import io.dlock.internal.store.SerializedLock;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.testing.BootAutoConfiguration;
@@ -28,26 +38,37 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.condition.EnabledIf;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ApplicationContext;
+import org.springframework.core.io.DefaultResourceLoader;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.BDDMockito.given;
+import static org.mockito.Mockito.RETURNS_DEEP_STUBS;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.never;
 import static org.mockito.Mockito.timeout;
 import static org.mockito.Mockito.verify;
 
 /**
- * Tests for the schema scripts and {@code dlock.jdbc.initialize-schema} in each database.
+ * Tests for the schema scripts, {@code dlock.jdbc.initialize-schema} and the
+ * {@link TableValidator} in each database.
  */
 @Tag("slow")
 class SchemaInitializationTests {
@@ -57,6 +78,12 @@ class SchemaInitializationTests {
 				AutoConfigurations.of(DlockAutoConfiguration.class, BootAutoConfiguration.DATA_SOURCE.type()))
 		.withPropertyValues("dlock.store=jdbc");
 
+	private static final String KEY = "PRIMARY KEY \\(id\\)";
+
+	private static final String TIME = "(TIMESTAMP|DATETIME)[^,]*";
+
+	private static final String NO_KEY = "no unique key on 'id'";
+
 	@ParameterizedTest
 	@ValueSource(strings = { "always", "embedded", "never" })
 	void applicationStartsWithoutItsDatabase(String mode) {
@@ -64,6 +91,16 @@ class SchemaInitializationTests {
 			.withPropertyValues("dlock.jdbc.initialize-schema=" + mode, "dlock.fence.table=fence",
 					"spring.datasource.url=jdbc:postgresql://127.0.0.1:1/shop")
 			.run((context) -> assertThat(context).hasNotFailed());
+	}
+
+	/** A table whose definition is the script's after replacing a regular expression. */
+	private static Arguments table(String regex, String replacement) {
+		return Arguments.of(regex, replacement);
+	}
+
+	/** Like {@link #table}, with a part of the message that rejects the table. */
+	private static Arguments table(String regex, String replacement, String message) {
+		return Arguments.of(regex, replacement, message);
 	}
 
 	private static boolean lock(ApplicationContext context) {
@@ -75,6 +112,7 @@ class SchemaInitializationTests {
 	}
 
 	@TestInstance(Lifecycle.PER_CLASS)
+	@ExtendWith(OutputCaptureExtension.class)
 	abstract static class InDatabase {
 
 		private final String kind;
@@ -98,6 +136,39 @@ class SchemaInitializationTests {
 
 		abstract String createUser(String name);
 
+		abstract String dropKey(String table);
+
+		abstract Stream<Arguments> unsafeInThisDatabase();
+
+		abstract Stream<Arguments> soundInThisDatabase();
+
+		Stream<Arguments> unsafeTables() {
+			return Stream.concat(unsafeInThisDatabase(),
+					Stream.of(table(KEY, "CHECK (version >= 0)", NO_KEY),
+							table(KEY, "row_id SERIAL, PRIMARY KEY (row_id)", NO_KEY),
+							table(KEY, "PRIMARY KEY (id, version)", NO_KEY),
+							table("VARCHAR\\(64\\)", "VARCHAR(63)", "Change it to VARCHAR(64) NOT NULL."),
+							table("token +BIGINT", "token INTEGER", "'token'"),
+							table("token +BIGINT", "token NUMERIC(15)", "'token'"),
+							table("version +BIGINT", "version NUMERIC(30, 2)", "'version'"),
+							table("version +BIGINT", "version DOUBLE PRECISION", "'version'"),
+							table("expires_at +" + TIME, "expires_at TIMESTAMP(6) NULL", "'expires_at'"),
+							table("delete_after " + TIME, "delete_after DATE", "'delete_after'"),
+							table("(holder +\\w+)", "$1 NOT NULL", "'holder' does not allow NULL"),
+							table("holder +\\w+", "holder VARCHAR(36)", "'holder'"),
+							table("job_state +\\w+", "job_state VARCHAR(255)", "'job_state'")));
+		}
+
+		Stream<Arguments> soundTables() {
+			return Stream.concat(soundInThisDatabase(),
+					Stream.of(table(KEY, "note VARCHAR(20), $0"),
+							table("(?s)(dlock_\\w+)(.*?)(" + KEY + ")", "$1$2 CONSTRAINT pk_$1 $3"),
+							table(KEY, "UNIQUE (id)"), table(KEY, "row_id SERIAL, PRIMARY KEY (row_id), UNIQUE (id)"),
+							table("VARCHAR\\(64\\)", "VARCHAR(255)"), table("VARCHAR\\(64\\)", "CHAR(64)"),
+							table("BIGINT", "NUMERIC(19)"), table("holder +\\w+", "holder VARCHAR(255)"),
+							table("acquired_at +" + TIME, "acquired_at TIMESTAMP NULL")));
+		}
+
 		@BeforeAll
 		void startServer() {
 			this.server = DatabaseServer.start(this.kind);
@@ -114,7 +185,7 @@ class SchemaInitializationTests {
 			this.server.close();
 		}
 
-		private ApplicationContextRunner application(String... properties) {
+		ApplicationContextRunner application(String... properties) {
 			return RUNNER
 				.withPropertyValues("spring.datasource.url=" + this.server.url(), "spring.datasource.username=dlock")
 				.withPropertyValues(properties);
@@ -194,6 +265,135 @@ class SchemaInitializationTests {
 			}
 		}
 
+		@ParameterizedTest
+		@MethodSource("unsafeTables")
+		void unsafeTableIsRejected(String regex, String replacement, String message) throws IOException {
+			for (String table : List.of("dlock_locks", "dlock_fence")) {
+				dropTables();
+				if (createTables(table, regex, replacement)) {
+					assertThatThrownBy(() -> initialize(this.dataSource, SchemaInitializationMode.ALWAYS))
+						.hasMessageContainingAll("'" + table + "' has an unsafe definition", message);
+				}
+				else {
+					assertThat(table).as("The table that the expression does not match").isEqualTo("dlock_fence");
+				}
+			}
+		}
+
+		@ParameterizedTest
+		@MethodSource("soundTables")
+		void soundTableIsUsable(String regex, String replacement) throws Exception {
+			assertThat(createTables("dlock_", regex, replacement)).isTrue();
+			try (LockTable table = new LockTable(this.dataSource.getConnection(), "dlock_locks", "app:one");
+					Connection other = this.server.connect()) {
+				new SchemaVerifier(settings(this.dataSource, SchemaInitializationMode.NEVER), table,
+						new TableValidator())
+					.verify();
+				List<String> keys = List.of("a", "b", "c", "d", "e", "f");
+				assertThat(write(table, keys, 1)).isEqualTo(6);
+				assertThat(write(table, keys, 2)).isEqualTo(6);
+				// An update neither changes nor waits for the row of another key.
+				other.setAutoCommit(false);
+				other.createStatement()
+					.execute("UPDATE dlock_locks SET version = 9 WHERE id = '" + RowId.of("f") + "'");
+				assertThat(write(table, List.of("a"), 3)).isOne();
+				other.rollback();
+				table.deleteExpired(List.of(RowId.of("b")), "dlock_fence");
+				assertThat(table.read(keys).values()).extracting(LockRow::version)
+					.containsExactlyInAnyOrder(3L, 0L, 2L, 2L, 2L, 2L);
+			}
+		}
+
+		private static int write(LockTable table, List<String> keys, long version) throws SQLException {
+			Instant past = Instant.parse("2020-01-01T00:00:00.000001Z");
+			SerializedLock state = new SerializedLock("app:one:1", 1_800_000_000_000_001L, past, false, "", "", past);
+			return table.write(table.read(keys).values().stream().map((row) -> row.change(version, state)).toList());
+		}
+
+		@Test
+		void unsafeFenceTableFailsStartupWithRedis() throws IOException {
+			createTables("dlock_fence", KEY, "PRIMARY KEY (id, token)");
+			application("dlock.store=redis", "dlock.port=1", "dlock.fence.table=dlock_fence")
+				.run((context) -> assertThat(context).getFailure()
+					.rootCause()
+					.isInstanceOf(InvalidConfigurationPropertyValueException.class)
+					.hasMessageContainingAll("'dlock_fence' has an unsafe definition", NO_KEY));
+		}
+
+		@Test
+		void runningInstanceRejectsTableThatLostItsKeyUntilItIsRepaired() {
+			application("dlock.command-timeout=1s", "dlock.jdbc.connection-lifetime=1s").run((context) -> {
+				awaitLock(context);
+				// No lock operation depends on this key, so only a verification notices.
+				this.server.execute(dropKey("dlock_fence"),
+						"INSERT INTO dlock_fence VALUES ('a', 1, 1), ('a', 1, 1), ('b', 1, 1)");
+				String message = awaitRejection(context);
+				this.server.execute(message.substring(message.indexOf("DELETE"), message.lastIndexOf(';')).split(";"));
+				awaitLock(context);
+				assertThat(this.server.queryForInt("SELECT COUNT(*) FROM dlock_fence")).isOne();
+			});
+		}
+
+		static String awaitRejection(ApplicationContext context) {
+			return await().until(() -> String.valueOf(catchThrowable(() -> lock(context))),
+					(message) -> message.contains(NO_KEY));
+		}
+
+		@Test
+		void validationIgnoresNamesakes() throws SQLException {
+			SchemaScripts.run(this.dataSource);
+			this.server.execute("CREATE SCHEMA other", "CREATE TABLE other.dlock_fence AS SELECT * FROM dlock_fence");
+			try {
+				initialize(this.dataSource, SchemaInitializationMode.NEVER);
+				assertThatThrownBy(new FenceTableVerifier(this.dataSource, "other.dlock_fence",
+						SchemaInitializationMode.NEVER)::verify)
+					.hasMessageContaining(NO_KEY);
+			}
+			finally {
+				this.server.execute("DROP TABLE other.dlock_fence", "DROP SCHEMA other");
+			}
+		}
+
+		@Test
+		void unavailableMetadataIsLoggedOnceButTimeoutFails(CapturedOutput output) throws SQLException {
+			SchemaScripts.run(this.dataSource);
+			TableValidator validator = new TableValidator();
+			validateWithoutMetadata(validator, new SQLFeatureNotSupportedException());
+			validateWithoutMetadata(validator, new SQLFeatureNotSupportedException());
+			assertThat(output.getAll()).containsOnlyOnce("metadata is unavailable");
+			assertThatThrownBy(() -> validateWithoutMetadata(validator, new SQLTimeoutException()))
+				.isInstanceOf(SQLTimeoutException.class);
+		}
+
+		private void validateWithoutMetadata(TableValidator validator, SQLException failure) throws SQLException {
+			Statement statement = mock(Statement.class, RETURNS_DEEP_STUBS);
+			given(statement.getResultSet().getMetaData()).willThrow(failure);
+			try (Connection connection = this.server.connect()) {
+				validator.validate(connection, (sql, parameters) -> {
+					if (!sql.endsWith("WHERE 1 = 0")) {
+						throw failure;
+					}
+					return statement;
+				}, Table.FENCE, "dlock_fence");
+			}
+		}
+
+		/**
+		 * Runs the script with a change to the given tables, and returns whether it
+		 * applied.
+		 */
+		private boolean createTables(String prefix, String regex, String replacement) throws IOException {
+			String sql = new DefaultResourceLoader().getResource(this.script)
+				.getContentAsString(StandardCharsets.UTF_8);
+			boolean changed = false;
+			for (String original : sql.replaceAll("--.*", "").strip().split(";")) {
+				String statement = original.contains(prefix) ? original.replaceAll(regex, replacement) : original;
+				changed |= !statement.equals(original);
+				this.server.execute(statement);
+			}
+			return changed;
+		}
+
 		/** On these days, 02:30 is skipped or repeated in Berlin. */
 		@ParameterizedTest
 		@ValueSource(strings = { "2040-03-25T02:30:00.000001Z", "2040-10-28T00:30:00.000001Z",
@@ -221,7 +421,7 @@ class SchemaInitializationTests {
 
 		private static void initialize(DataSource dataSource, SchemaInitializationMode mode) throws SQLException {
 			try (LockTable table = new LockTable(dataSource.getConnection(), "dlock_locks", "app:one")) {
-				new SchemaVerifier(settings(dataSource, mode), table).verify();
+				new SchemaVerifier(settings(dataSource, mode), table, new TableValidator()).verify();
 			}
 		}
 
@@ -276,6 +476,26 @@ class SchemaInitializationTests {
 			return "CREATE USER " + name;
 		}
 
+		@Override
+		String dropKey(String table) {
+			return "ALTER TABLE " + table + " DROP PRIMARY KEY";
+		}
+
+		@Override
+		Stream<Arguments> unsafeInThisDatabase() {
+			return Stream.of(table("DATETIME\\(6\\)", "DATETIME(3)", "Change it to DATETIME(6)."),
+					table(KEY, "INDEX (id)", NO_KEY), table("InnoDB", "MyISAM", "ENGINE = InnoDB"),
+					table("wait_queue +\\w+", "wait_queue TINYTEXT", "'wait_queue'"),
+					table("VARCHAR\\(64\\)", "BINARY(100)", "'id' pads"));
+		}
+
+		@Override
+		Stream<Arguments> soundInThisDatabase() {
+			return Stream.of(table("MEDIUMTEXT", "TEXT"), table("MEDIUMTEXT", "LONGTEXT"),
+					table("BIGINT", "BIGINT UNSIGNED"), table("VARCHAR\\(64\\)", "CHAR(100)"),
+					table("utf8mb4", "latin1"));
+		}
+
 	}
 
 	@Nested
@@ -283,6 +503,22 @@ class SchemaInitializationTests {
 
 		InH2() {
 			super("h2", "h2");
+		}
+
+		@Override
+		String dropKey(String table) {
+			return "ALTER TABLE " + table + " DROP PRIMARY KEY";
+		}
+
+		@Override
+		Stream<Arguments> unsafeInThisDatabase() {
+			return Stream.of(table("TIMESTAMP\\(6\\)", "TIMESTAMP(3)", "Change it to TIMESTAMP(6) WITH TIME ZONE."),
+					table("VARCHAR\\(64\\)", "CHAR(100)", "'id' pads"));
+		}
+
+		@Override
+		Stream<Arguments> soundInThisDatabase() {
+			return Stream.of(table("TIMESTAMP\\(6\\)", "TIMESTAMP(9)"), table("VARCHAR,", "CLOB,"));
 		}
 
 	}
@@ -293,6 +529,52 @@ class SchemaInitializationTests {
 
 		InPostgres() {
 			super("postgres", "postgresql");
+		}
+
+		@Override
+		String dropKey(String table) {
+			return "ALTER TABLE %1$s DROP CONSTRAINT %1$s_pkey".formatted(table);
+		}
+
+		@Override
+		Stream<Arguments> unsafeInThisDatabase() {
+			return Stream.of(table("TIMESTAMP", "TIMESTAMP(3)", "Change it to TIMESTAMP WITH TIME ZONE."),
+					table("VARCHAR\\(64\\)", "CHAR(100)", "'id' pads"),
+					table(KEY, "$0, UNIQUE (id) DEFERRABLE", "deferrable"),
+					table("CREATE", "CREATE UNLOGGED", "SET LOGGED"), table("(?s)(dlock_\\w+)(.*),\\s+" + KEY,
+							"$1$2); CREATE UNIQUE INDEX ON $1 (id) WHERE (token > 0", NO_KEY));
+		}
+
+		@Override
+		Stream<Arguments> soundInThisDatabase() {
+			return Stream.of(table("BIGINT", "NUMERIC"), table("VARCHAR\\(64\\)", "TEXT"),
+					table(KEY, "$0 INCLUDE (token)"), table("(?s)(dlock_\\w+).*", """
+							$0 PARTITION BY HASH (id);
+							CREATE TABLE $1_0 PARTITION OF $1 FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+							CREATE TABLE $1_1 PARTITION OF $1 FOR VALUES WITH (MODULUS 2, REMAINDER 1)"""));
+		}
+
+		@Test
+		void indexThatFailedToBuildIsNotAKey() {
+			application().run(SchemaInitializationTests::awaitLock);
+			this.server.execute(dropKey("dlock_locks"), "INSERT INTO dlock_locks SELECT * FROM dlock_locks");
+			assertThatThrownBy(() -> this.server.execute("CREATE UNIQUE INDEX CONCURRENTLY ON dlock_locks (id)"))
+				.hasMessageContaining("duplicated");
+			application("dlock.command-timeout=1s").run(InDatabase::awaitRejection);
+		}
+
+		@Test
+		void insertStartsAnOutageWhileTheKeyIsMissing() {
+			application("dlock.command-timeout=1s").run((context) -> {
+				awaitLock(context);
+				int logged = this.server.log().length();
+				this.server.execute(dropKey("dlock_locks"), "DELETE FROM dlock_locks");
+				awaitRejection(context);
+				assertThat(this.server.queryForInt("SELECT COUNT(*) FROM dlock_locks")).isZero();
+				assertThat(this.server.log().substring(logged)).containsOnlyOnce("ERROR");
+				this.server.execute("ALTER TABLE dlock_locks ADD PRIMARY KEY (id)");
+				awaitLock(context);
+			});
 		}
 
 	}
