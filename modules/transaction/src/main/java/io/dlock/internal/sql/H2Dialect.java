@@ -7,10 +7,13 @@ import java.sql.ResultSet;
 import java.sql.ResultSetMetaData;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
+import java.sql.Statement;
 import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 
 import org.jspecify.annotations.Nullable;
 
@@ -163,17 +166,36 @@ final class H2Dialect implements StoreDialect {
 	}
 
 	@Override
-	public Structure describe(Connection connection, Query query, String table, ResultSet rows) throws SQLException {
-		String schema = rows.getMetaData().getSchemaName(1);
-		String name = rows.getMetaData().getTableName(1);
-		DatabaseMetaData metaData = connection.getMetaData();
-		try (ResultSet tables = metaData.getTables(null, schema, name, null);
-				ResultSet indexes = metaData.getIndexInfo(null, schema, name, true, true)) {
-			if (!tables.next()) {
-				throw new SQLFeatureNotSupportedException("The driver does not list the table");
-			}
-			return new Structure(TableValidator.findIndexOnId(indexes, "INDEX_NAME"), null);
+	public Structure describe(Connection connection, Query query, String table) throws SQLException {
+		String index = findIndexOnId(connection, query, table);
+		if (index == null) {
+			// While another session creates the table, it is visible before its key is.
+			LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
+			index = findIndexOnId(connection, query, table);
 		}
+		return new Structure(index, null);
+	}
+
+	private @Nullable String findIndexOnId(Connection connection, Query query, String table) throws SQLException {
+		try (Statement statement = query.execute("SELECT id FROM " + table + " WHERE 1 = 0", List.of())) {
+			ResultSetMetaData id = statement.getResultSet().getMetaData();
+			DatabaseMetaData metaData = connection.getMetaData();
+			try (ResultSet tables = metaData.getTables(null, id.getSchemaName(1), id.getTableName(1), null);
+					ResultSet indexes = metaData.getIndexInfo(null, id.getSchemaName(1), id.getTableName(1), true,
+							true)) {
+				if (!tables.next()) {
+					throw new SQLFeatureNotSupportedException("The driver does not list the table");
+				}
+				return TableValidator.findIndexOnId(indexes, "INDEX_NAME");
+			}
+		}
+	}
+
+	@Override
+	public String deleteDuplicates(String table) {
+		return ("DELETE FROM %1$s a WHERE EXISTS (SELECT 1 FROM %1$s b WHERE a.id = b.id"
+				+ " AND (a.version, a._ROWID_) < (b.version, b._ROWID_));")
+			.formatted(table);
 	}
 
 }

@@ -12,7 +12,6 @@ import java.time.format.DateTimeFormatter;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Locale;
-import java.util.regex.Pattern;
 
 import org.jspecify.annotations.Nullable;
 
@@ -28,8 +27,6 @@ final class MySqlDialect implements StoreDialect {
 	private static final DateTimeFormatter DATETIME = DateTimeFormatter
 		.ofPattern("uuuu-MM-dd HH:mm:ss.SSSSSS", Locale.ROOT)
 		.withZone(ZoneOffset.UTC);
-
-	private static final Pattern OTHER_ENGINE = Pattern.compile("\n\\).*? ENGINE=(?!InnoDB)");
 
 	@Override
 	public String platform() {
@@ -195,15 +192,38 @@ final class MySqlDialect implements StoreDialect {
 	}
 
 	@Override
-	public Structure describe(Connection connection, Query query, String table, ResultSet rows) throws SQLException {
-		try (Statement indexes = query.execute("SHOW INDEX FROM " + table, List.of());
-				Statement definition = query.execute("SHOW CREATE TABLE " + table, List.of());
-				ResultSet ddl = definition.getResultSet()) {
-			// MyISAM, for example, does not keep the fence row locked until the commit.
-			boolean otherEngine = ddl.next() && OTHER_ENGINE.matcher(ddl.getString(2)).find();
-			return new Structure(TableValidator.findIndexOnId(indexes.getResultSet(), "Key_name"),
-					otherEngine ? "It does not use InnoDB. Run: ALTER TABLE " + table + " ENGINE = InnoDB;" : null);
+	public Structure describe(Connection connection, Query query, String table) throws SQLException {
+		String defect = findDefect(query, table);
+		// Unlike JDBC's metadata, SHOW resolves the name as any other statement does.
+		try (Statement statement = query.execute("SHOW INDEX FROM " + table, List.of())) {
+			return new Structure(TableValidator.findIndexOnId(statement.getResultSet(), "Key_name"), defect);
 		}
+	}
+
+	private static @Nullable String findDefect(Query query, String table) throws SQLException {
+		int dot = table.indexOf('.');
+		// MyISAM, for example, does not keep the fence row locked until the commit.
+		if (query.findsRow("""
+				SELECT 1 FROM information_schema.tables WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE())
+				AND table_name = ? AND engine <> 'InnoDB'""",
+				List.of(table.substring(0, Math.max(dot, 0)), table.substring(dot + 1)))) {
+			return "It does not use InnoDB. Run: ALTER TABLE " + table + " ENGINE = InnoDB;";
+		}
+		// Any write by a waiter would end the holder's lease.
+		if (query.findsRow("SHOW COLUMNS FROM " + table
+				+ " WHERE Field IN ('expires_at', 'delete_after') AND Extra LIKE '%on update%'", List.of())) {
+			return "Its times are updated automatically. Remove ON UPDATE from 'expires_at' and 'delete_after'.";
+		}
+		return null;
+	}
+
+	@Override
+	public String deleteDuplicates(String table) {
+		// There is no row identifier that could tell identical rows apart.
+		return ("ALTER TABLE %1$s ADD dlock_copy CHAR(36); UPDATE %1$s SET dlock_copy = UUID();"
+				+ " DELETE %1$s FROM %1$s JOIN %1$s b USING (id) WHERE (%1$s.version, %1$s.dlock_copy) < (b.version, b.dlock_copy);"
+				+ " ALTER TABLE %1$s DROP dlock_copy;")
+			.formatted(table);
 	}
 
 }

@@ -212,7 +212,7 @@ final class PostgresDialect implements StoreDialect {
 	}
 
 	@Override
-	public Structure describe(Connection connection, Query query, String table, ResultSet rows) throws SQLException {
+	public Structure describe(Connection connection, Query query, String table) throws SQLException {
 		// JDBC's metadata does not reveal whether an index is invalid or deferrable.
 		// ON CONFLICT fails if any matching index is deferrable, so such a one comes
 		// first.
@@ -234,6 +234,12 @@ final class PostgresDialect implements StoreDialect {
 			}
 			return new Structure(row.getString("name"), defect);
 		}
+	}
+
+	@Override
+	public String deleteDuplicates(String table) {
+		return "DELETE FROM %1$s a USING %1$s b WHERE a.id = b.id AND (a.version, a.ctid) < (b.version, b.ctid);"
+			.formatted(table);
 	}
 
 }

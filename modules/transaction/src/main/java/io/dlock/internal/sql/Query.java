@@ -13,4 +13,10 @@ public interface Query {
 	/** Returns the executed statement, which the caller must close. */
 	Statement execute(String sql, List<String> parameters) throws SQLException;
 
+	default boolean findsRow(String sql, List<String> parameters) throws SQLException {
+		try (Statement statement = execute(sql, parameters)) {
+			return statement.getResultSet().next();
+		}
+	}
+
 }

@@ -113,11 +113,13 @@ public interface StoreDialect extends Dialect {
 	 */
 	String schemaOf(ResultSetMetaData columns, int column) throws SQLException;
 
+	/** Describes a table for the {@link TableValidator}. */
+	Structure describe(Connection connection, Query query, String table) throws SQLException;
+
 	/**
-	 * Describes a table for the {@link TableValidator}.
-	 * @param rows the result of a query on that table
+	 * Returns the SQL with which an administrator keeps only the latest row of each ID.
 	 */
-	Structure describe(Connection connection, Query query, String table, ResultSet rows) throws SQLException;
+	String deleteDuplicates(String table);
 
 	/** What a statement needs. A dialect ignores the options that do not apply to it. */
 	enum StatementOption {

@@ -156,7 +156,8 @@ class SchemaInitializationTests {
 							table("delete_after " + TIME, "delete_after DATE", "'delete_after'"),
 							table("(holder +\\w+)", "$1 NOT NULL", "'holder' does not allow NULL"),
 							table("holder +\\w+", "holder VARCHAR(36)", "'holder'"),
-							table("job_state +\\w+", "job_state VARCHAR(255)", "'job_state'")));
+							table("job_state +\\w+", "job_state VARCHAR(4000)", "'job_state'"),
+							table("job_state +\\w+", "job_state JSON", "'job_state'")));
 		}
 
 		Stream<Arguments> soundTables() {
@@ -326,11 +327,12 @@ class SchemaInitializationTests {
 				awaitLock(context);
 				// No lock operation depends on this key, so only a verification notices.
 				this.server.execute(dropKey("dlock_fence"),
-						"INSERT INTO dlock_fence VALUES ('a', 1, 1), ('a', 1, 1), ('b', 1, 1)");
+						"INSERT INTO dlock_fence VALUES ('a', 2, 2), ('a', 2, 2), ('a', 1, 1), ('b', 5, 1)");
 				String message = awaitRejection(context);
-				this.server.execute(message.substring(message.indexOf("DELETE"), message.lastIndexOf(';')).split(";"));
+				this.server
+					.execute(message.substring(message.indexOf("key: ") + 5, message.lastIndexOf(';')).split(";"));
 				awaitLock(context);
-				assertThat(this.server.queryForInt("SELECT COUNT(*) FROM dlock_fence")).isOne();
+				assertThat(this.server.queryForInt("SELECT SUM(token) FROM dlock_fence")).isEqualTo(2 + 5);
 			});
 		}
 
@@ -476,6 +478,19 @@ class SchemaInitializationTests {
 			return "CREATE USER " + name;
 		}
 
+		/** This mode hides the engine from SHOW CREATE TABLE. */
+		@Test
+		void engineIsCheckedInAnsiModeWithStreamingResults() {
+			DataSource ansi = new DriverManagerDataSource(
+					this.server.url() + "&sessionVariables=sql_mode=ANSI"
+							+ (this.server.url().contains("mysql") ? "&defaultFetchSize=" + Integer.MIN_VALUE : ""),
+					"dlock", "");
+			FenceTableVerifier verifier = new FenceTableVerifier(ansi, "dlock_fence", SchemaInitializationMode.ALWAYS);
+			verifier.verify();
+			this.server.execute("ALTER TABLE dlock_fence ENGINE = MyISAM");
+			assertThatThrownBy(verifier::verify).hasMessageContaining("does not use InnoDB");
+		}
+
 		@Override
 		String dropKey(String table) {
 			return "ALTER TABLE " + table + " DROP PRIMARY KEY";
@@ -484,7 +499,9 @@ class SchemaInitializationTests {
 		@Override
 		Stream<Arguments> unsafeInThisDatabase() {
 			return Stream.of(table("DATETIME\\(6\\)", "DATETIME(3)", "Change it to DATETIME(6)."),
-					table(KEY, "INDEX (id)", NO_KEY), table("InnoDB", "MyISAM", "ENGINE = InnoDB"),
+					table(KEY, "INDEX (id)", NO_KEY),
+					table("expires_at +" + TIME, "$0 ON UPDATE CURRENT_TIMESTAMP(6)", "ON UPDATE"),
+					table("InnoDB", "MyISAM", "ENGINE = InnoDB"),
 					table("wait_queue +\\w+", "wait_queue TINYTEXT", "'wait_queue'"),
 					table("VARCHAR\\(64\\)", "BINARY(100)", "'id' pads"));
 		}
