@@ -41,7 +41,8 @@ class LeaderListener {
 
 	@EventListener(condition = "#event.key == 'billing-imports'")
 	void start(LockAcquiredEvent event) {
-		// Looks up the running election. There is no lease if the term has already ended.
+		// There is no lease if the term has already ended. joinElection joins again after
+		// close(), so an application that closes its Leadership must reuse it here.
 		this.locks.joinElection(event.getKey()).lease().ifPresent(this.importer::start);
 	}
 
