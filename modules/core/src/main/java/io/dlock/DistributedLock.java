@@ -35,6 +35,11 @@ import org.jspecify.annotations.Nullable;
  * threads of each instance are served in order of arrival. A thread that waits behind
  * others of its instance can therefore be overtaken by an instance that arrived later. An
  * attempt that does not wait never overtakes a waiter.
+ * <p>
+ * The exception is a <em>busy key</em> in the JDBC store, with more than about 50
+ * acquisitions per second. A slower instance can then starve, receive a
+ * {@link LockStoreUnavailableException} without an outage, and at higher rates lose its
+ * read locks and permits. Use Redis for such keys.
  *
  * <h2>Read locks</h2>
  * <p>

@@ -10,10 +10,11 @@ import java.util.concurrent.locks.ReadWriteLock;
  * catalog.writeLock().run(() -&gt; prices.replaceAll(update));
  * </pre>
  * <p>
- * Readers and writers wait in one queue, so neither can starve the other: a new reader
- * waits behind a waiting writer, unless its thread already owns the read lock. However,
- * the writers of one instance occupy a single place in the queue, so a reader can
- * overtake a writer that is waiting behind another writer of the same instance.
+ * Readers and writers wait in one queue, so a new reader waits behind a waiting writer,
+ * unless its thread already owns the read lock. However, the writers of one instance
+ * occupy a single place in the queue, so a reader can overtake a writer that is waiting
+ * behind another writer of the same instance. Either can starve on a
+ * {@linkplain DistributedLock busy key} in the JDBC store.
  * <p>
  * A read lock cannot be upgraded. A thread that owns it and requests the write lock
  * receives an {@link IllegalStateException} instead of deadlocking. A read lock is held

@@ -20,8 +20,9 @@ import org.jspecify.annotations.Nullable;
  * <p>
  * Every acquisition takes its own permit, even if the thread already holds one. Waiters
  * are served in order of arrival, except that later waiters on other instances may
- * overtake earlier ones when many permits become free at once. No waiter starves, and an
- * attempt that does not wait never overtakes a waiter of its instance.
+ * overtake earlier ones when many permits become free at once. No waiter starves, except
+ * on a {@linkplain DistributedLock busy key} in the JDBC store. An attempt that does not
+ * wait never overtakes a waiter of its instance.
  * <p>
  * If the caller or its transaction holds a lock with the same key, every method that
  * acquires a permit throws an {@link IllegalStateException}, because the caller could
