@@ -73,7 +73,7 @@ class JavaSnippetTests {
 				interface Imports {
 					void importNext() throws InterruptedException;
 					void start();
-					void start(long fencingToken);
+					void start(Lease lease);
 					CompletableFuture<Integer> startAsync(String tenant);
 					void stop();
 				}
@@ -127,12 +127,15 @@ class JavaSnippetTests {
 			import org.springframework.batch.core.launch.JobOperator;
 			import org.springframework.batch.core.repository.JobRepository;
 			import org.springframework.beans.factory.annotation.*;
+			import org.springframework.boot.cache.autoconfigure.RedisCacheManagerBuilderCustomizer;
 			import org.springframework.boot.context.properties.ConfigurationProperties;
 			import org.springframework.boot.test.context.SpringBootTest;
 			import org.springframework.context.annotation.Bean;
 			import org.springframework.context.event.EventListener;
 			import org.springframework.core.annotation.AliasFor;
 			import org.springframework.dao.ConcurrencyFailureException;
+			import org.springframework.data.redis.cache.RedisCacheWriter;
+			import org.springframework.data.redis.cache.RedisCacheWriter.RedisCacheWriterConfigurer;
 			import org.springframework.data.redis.connection.RedisConnectionFactory;
 			import org.springframework.http.HttpStatus;
 			import org.springframework.integration.redis.util.RedisLockRegistry;
