@@ -193,8 +193,10 @@ final class H2Dialect implements StoreDialect {
 
 	@Override
 	public String deleteDuplicates(String table) {
-		return ("DELETE FROM %1$s a WHERE EXISTS (SELECT 1 FROM %1$s b WHERE a.id = b.id"
-				+ " AND (a.version, a._ROWID_) < (b.version, b._ROWID_));")
+		// As in updateMany, a DELETE would run the subquery again for each row.
+		return ("MERGE INTO %1$s a USING (SELECT _ROWID_ AS older FROM %1$s"
+				+ " QUALIFY ROW_NUMBER() OVER (PARTITION BY id ORDER BY version DESC) > 1) b"
+				+ " ON a._ROWID_ = older WHEN MATCHED THEN DELETE;")
 			.formatted(table);
 	}
 

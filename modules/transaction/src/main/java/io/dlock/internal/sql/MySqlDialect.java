@@ -212,17 +212,19 @@ final class MySqlDialect implements StoreDialect {
 		// Any write by a waiter would end the holder's lease.
 		if (query.findsRow("SHOW COLUMNS FROM " + table
 				+ " WHERE Field IN ('expires_at', 'delete_after') AND Extra LIKE '%on update%'", List.of())) {
-			return "Its times are updated automatically. Remove ON UPDATE from 'expires_at' and 'delete_after'.";
+			return "Its timestamps are updated automatically. Remove ON UPDATE from 'expires_at' and 'delete_after'.";
 		}
 		return null;
 	}
 
 	@Override
 	public String deleteDuplicates(String table) {
-		// There is no row identifier that could tell identical rows apart.
-		return ("ALTER TABLE %1$s ADD dlock_copy CHAR(36); UPDATE %1$s SET dlock_copy = UUID();"
+		// There is no row identifier that could tell identical rows apart. Without the
+		// index, 5,000 rows take ten seconds.
+		return ("SET sql_safe_updates = 0; ALTER TABLE %1$s ADD dlock_copy CHAR(36), ADD INDEX dlock_copy (id);"
+				+ " UPDATE %1$s SET dlock_copy = UUID();"
 				+ " DELETE %1$s FROM %1$s JOIN %1$s b USING (id) WHERE (%1$s.version, %1$s.dlock_copy) < (b.version, b.dlock_copy);"
-				+ " ALTER TABLE %1$s DROP dlock_copy;")
+				+ " ALTER TABLE %1$s DROP dlock_copy, DROP INDEX dlock_copy;")
 			.formatted(table);
 	}
 

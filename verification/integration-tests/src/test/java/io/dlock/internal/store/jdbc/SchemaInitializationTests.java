@@ -147,14 +147,14 @@ class SchemaInitializationTests {
 					Stream.of(table(KEY, "CHECK (version >= 0)", NO_KEY),
 							table(KEY, "row_id SERIAL, PRIMARY KEY (row_id)", NO_KEY),
 							table(KEY, "PRIMARY KEY (id, version)", NO_KEY),
-							table("VARCHAR\\(64\\)", "VARCHAR(63)", "Change it to VARCHAR(64) NOT NULL."),
+							table("VARCHAR\\(64\\)", "VARCHAR(63)", "Change its definition to VARCHAR(64) NOT NULL."),
 							table("token +BIGINT", "token INTEGER", "'token'"),
 							table("token +BIGINT", "token NUMERIC(15)", "'token'"),
 							table("version +BIGINT", "version NUMERIC(30, 2)", "'version'"),
 							table("version +BIGINT", "version DOUBLE PRECISION", "'version'"),
 							table("expires_at +" + TIME, "expires_at TIMESTAMP(6) NULL", "'expires_at'"),
 							table("delete_after " + TIME, "delete_after DATE", "'delete_after'"),
-							table("(holder +\\w+)", "$1 NOT NULL", "'holder' does not allow NULL"),
+							table("(holder +\\w+)", "$1 NOT NULL", "'holder' must not have a NOT NULL"),
 							table("holder +\\w+", "holder VARCHAR(36)", "'holder'"),
 							table("job_state +\\w+", "job_state VARCHAR(4000)", "'job_state'"),
 							table("job_state +\\w+", "job_state JSON", "'job_state'")));
@@ -292,16 +292,19 @@ class SchemaInitializationTests {
 					.verify();
 				List<String> keys = List.of("a", "b", "c", "d", "e", "f");
 				assertThat(write(table, keys, 1)).isEqualTo(6);
-				assertThat(write(table, keys, 2)).isEqualTo(6);
-				// An update neither changes nor waits for the row of another key.
+				for (String key : keys) {
+					assertThat(write(table, List.of(key), 2)).isOne();
+				}
+				assertThat(write(table, keys, 3)).isEqualTo(6);
+				// An update does not wait for the row of another key.
 				other.setAutoCommit(false);
 				other.createStatement()
 					.execute("UPDATE dlock_locks SET version = 9 WHERE id = '" + RowId.of("f") + "'");
-				assertThat(write(table, List.of("a"), 3)).isOne();
+				assertThat(write(table, List.of("a"), 4)).isOne();
 				other.rollback();
 				table.deleteExpired(List.of(RowId.of("b")), "dlock_fence");
 				assertThat(table.read(keys).values()).extracting(LockRow::version)
-					.containsExactlyInAnyOrder(3L, 0L, 2L, 2L, 2L, 2L);
+					.containsExactlyInAnyOrder(4L, 0L, 3L, 3L, 3L, 3L);
 			}
 		}
 
@@ -330,7 +333,7 @@ class SchemaInitializationTests {
 						"INSERT INTO dlock_fence VALUES ('a', 2, 2), ('a', 2, 2), ('a', 1, 1), ('b', 5, 1)");
 				String message = awaitRejection(context);
 				this.server
-					.execute(message.substring(message.indexOf("key: ") + 5, message.lastIndexOf(';')).split(";"));
+					.execute(message.substring(message.indexOf("run: ") + 5, message.lastIndexOf(';')).split(";"));
 				awaitLock(context);
 				assertThat(this.server.queryForInt("SELECT SUM(token) FROM dlock_fence")).isEqualTo(2 + 5);
 			});
@@ -498,7 +501,7 @@ class SchemaInitializationTests {
 
 		@Override
 		Stream<Arguments> unsafeInThisDatabase() {
-			return Stream.of(table("DATETIME\\(6\\)", "DATETIME(3)", "Change it to DATETIME(6)."),
+			return Stream.of(table("DATETIME\\(6\\)", "DATETIME(3)", "Change its definition to DATETIME(6)."),
 					table(KEY, "INDEX (id)", NO_KEY),
 					table("expires_at +" + TIME, "$0 ON UPDATE CURRENT_TIMESTAMP(6)", "ON UPDATE"),
 					table("InnoDB", "MyISAM", "ENGINE = InnoDB"),
@@ -529,7 +532,8 @@ class SchemaInitializationTests {
 
 		@Override
 		Stream<Arguments> unsafeInThisDatabase() {
-			return Stream.of(table("TIMESTAMP\\(6\\)", "TIMESTAMP(3)", "Change it to TIMESTAMP(6) WITH TIME ZONE."),
+			return Stream.of(
+					table("TIMESTAMP\\(6\\)", "TIMESTAMP(3)", "Change its definition to TIMESTAMP(6) WITH TIME ZONE."),
 					table("VARCHAR\\(64\\)", "CHAR(100)", "'id' pads"));
 		}
 
@@ -555,7 +559,7 @@ class SchemaInitializationTests {
 
 		@Override
 		Stream<Arguments> unsafeInThisDatabase() {
-			return Stream.of(table("TIMESTAMP", "TIMESTAMP(3)", "Change it to TIMESTAMP WITH TIME ZONE."),
+			return Stream.of(table("TIMESTAMP", "TIMESTAMP(3)", "Change its definition to TIMESTAMP WITH TIME ZONE."),
 					table("VARCHAR\\(64\\)", "CHAR(100)", "'id' pads"),
 					table(KEY, "$0, UNIQUE (id) DEFERRABLE", "deferrable"),
 					table("CREATE", "CREATE UNLOGGED", "SET LOGGED"), table("(?s)(dlock_\\w+)(.*),\\s+" + KEY,
