@@ -36,8 +36,8 @@ import org.jspecify.annotations.Nullable;
  * others of its instance can therefore be overtaken by an instance that arrived later. An
  * attempt that does not wait never overtakes a waiter.
  * <p>
- * The exception is a <em>busy key</em> in the JDBC store, with more than about 50
- * acquisitions per second. A slower instance can then starve, receive a
+ * Fairness is not guaranteed for a <em>busy key</em> in the JDBC store, which has more
+ * than about 50 acquisitions per second. A slower instance can then starve, receive a
  * {@link LockStoreUnavailableException} without an outage, and at higher rates lose its
  * read locks and permits. Use Redis for such keys.
  *
@@ -55,12 +55,13 @@ import org.jspecify.annotations.Nullable;
  *
  * <h2>Renewal and loss</h2>
  * <p>
- * A held lock is renewed in the background. If it cannot be renewed in time, because of a
- * store outage or a process pause, the lease is <em>lost</em>: {@link Lease#isValid()}
- * returns {@code false} before another instance can acquire the lock, and a
- * {@link io.dlock.event.LockLostEvent} is published. The owning thread receives a
- * {@link LockLostException} when it reacquires or releases the lock. It is interrupted
- * only while it runs a callback, and that interrupt is cleared when the callback returns.
+ * A held lock is renewed in the background. If it cannot be renewed in time, typically
+ * because of a store outage or a process pause, the lease is <em>lost</em>:
+ * {@link Lease#isValid()} returns {@code false} before another instance can acquire the
+ * lock, and a {@link io.dlock.event.LockLostEvent} is published. The owning thread
+ * receives a {@link LockLostException} when it reacquires or releases the lock. It is
+ * interrupted only while it runs a callback, and that interrupt is cleared when the
+ * callback returns.
  * <p>
  * No distributed lock can stop a paused process from resuming its work after its lease
  * has expired. Where a stale write would cause harm, have the resource check the

@@ -13,7 +13,7 @@ import java.util.concurrent.locks.ReadWriteLock;
  * Readers and writers wait in one queue, so a new reader waits behind a waiting writer,
  * unless its thread already owns the read lock. However, the writers of one instance
  * occupy a single place in the queue, so a reader can overtake a writer that is waiting
- * behind another writer of the same instance. Either can starve on a
+ * behind another writer of the same instance. Waiters can starve on a
  * {@linkplain DistributedLock busy key} in the JDBC store.
  * <p>
  * A read lock cannot be upgraded. A thread that owns it and requests the write lock

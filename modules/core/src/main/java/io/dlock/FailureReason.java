@@ -26,7 +26,8 @@ public enum FailureReason {
 	INTERRUPTED,
 
 	/**
-	 * The store was unreachable or rejected the request.
+	 * The store was unreachable or rejected the request, or the key was too busy for the
+	 * JDBC store.
 	 */
 	STORE_UNAVAILABLE,
 

@@ -5,8 +5,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Thrown when the store (Redis or the database) is unreachable or rejects commands, so
  * that it is unknown whether the lock is free. The lock has not been acquired, and the
- * operation can be retried. The JDBC store can also cause this exception on a
- * {@linkplain DistributedLock busy key}.
+ * operation can be retried. It can also be thrown for a {@linkplain DistributedLock busy
+ * key} in the JDBC store.
  *
  * @since 0.1.0
  */

@@ -14,7 +14,8 @@ package io.dlock;
 public enum LossReason {
 
 	/**
-	 * The lease was not renewed in time, because of a store outage or a process pause.
+	 * The lease was not renewed in time, typically because of a store outage or a process
+	 * pause.
 	 */
 	EXPIRED,
 

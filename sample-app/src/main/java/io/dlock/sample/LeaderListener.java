@@ -41,8 +41,8 @@ class LeaderListener {
 
 	@EventListener(condition = "#event.key == 'billing-imports'")
 	void start(LockAcquiredEvent event) {
-		// There is no lease if the term has already ended. joinElection joins again after
-		// close(), so an application that closes its Leadership must reuse it here.
+		// There is no lease if the term has already ended. If you ever close the
+		// Leadership, store it and use it here, because joinElection would rejoin.
 		this.locks.joinElection(event.getKey()).lease().ifPresent(this.importer::start);
 	}
 

@@ -23,7 +23,7 @@ import static org.mockito.Mockito.doAnswer;
 /**
  * Tests for {@link OrderImporter}. No election is configured, so the importer starts only
  * when the test joins the election. The in-memory store does not use the fence table, so
- * it is the check of the lease before the commit that causes the rollback.
+ * the lease check before the commit causes the rollback.
  */
 @SpringBootTest(classes = { EmptyApplication.class, LeaderListener.class, OrderImporter.class, InvoiceRepository.class,
 		ThreadPoolTaskScheduler.class }, properties = { "dlock.store=memory", "dlock.leader-election.keys=" })
