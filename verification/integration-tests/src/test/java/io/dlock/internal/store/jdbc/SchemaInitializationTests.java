@@ -53,6 +53,7 @@ import org.springframework.context.ApplicationContext;
 import org.springframework.core.io.DefaultResourceLoader;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.util.StringUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -391,7 +392,7 @@ class SchemaInitializationTests {
 			String sql = new DefaultResourceLoader().getResource(this.script)
 				.getContentAsString(StandardCharsets.UTF_8);
 			boolean changed = false;
-			for (String original : sql.replaceAll("--.*", "").strip().split(";")) {
+			for (String original : StringUtils.tokenizeToStringArray(sql.replaceAll("--.*", ""), ";")) {
 				String statement = original.contains(prefix) ? original.replaceAll(regex, replacement) : original;
 				changed |= !statement.equals(original);
 				this.server.execute(statement);
