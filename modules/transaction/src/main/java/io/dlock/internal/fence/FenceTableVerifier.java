@@ -147,9 +147,9 @@ public final class FenceTableVerifier {
 		if (this.table.contains(".")) {
 			return this.table;
 		}
-		String schema = Dialect.of(connection).findSchema(connection, this.table, QUERY_TIMEOUT_SECONDS);
-		String quote = connection.getMetaData().getIdentifierQuoteString();
-		return (schema != null) ? quote + schema + quote + "." + this.table : this.table;
+		Dialect dialect = Dialect.of(connection);
+		String schema = dialect.findSchema(connection, this.table, QUERY_TIMEOUT_SECONDS);
+		return (schema != null) ? dialect.quote(schema) + "." + this.table : this.table;
 	}
 
 	/**

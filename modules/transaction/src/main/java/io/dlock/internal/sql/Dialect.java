@@ -27,6 +27,9 @@ public interface Dialect {
 	/** Returns the platform in the name of the {@link SchemaScript}. */
 	String platform();
 
+	/** Quotes an identifier in a way that does not depend on the session's settings. */
+	String quote(String identifier);
+
 	/** Returns how a commit advances the fence row of its lock. */
 	FenceAlgorithm fenceAlgorithm();
 

@@ -28,6 +28,11 @@ final class H2Dialect implements StoreDialect {
 	}
 
 	@Override
+	public String quote(String identifier) {
+		return '"' + identifier + '"';
+	}
+
+	@Override
 	public FenceAlgorithm fenceAlgorithm() {
 		return FenceAlgorithm.STANDARD_SQL;
 	}

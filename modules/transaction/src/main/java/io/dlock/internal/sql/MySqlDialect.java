@@ -34,6 +34,13 @@ final class MySqlDialect implements StoreDialect {
 	}
 
 	@Override
+	public String quote(String identifier) {
+		// The driver reports the quote of the sql_mode at the login, which may have
+		// changed since. Backticks work in every mode.
+		return "`" + identifier + "`";
+	}
+
+	@Override
 	public FenceAlgorithm fenceAlgorithm() {
 		return FenceAlgorithm.MYSQL;
 	}
@@ -71,11 +78,19 @@ final class MySqlDialect implements StoreDialect {
 	@Override
 	public String initializeSession(String instanceId, Connection connection) throws SQLException {
 		// The driver's cached auto-commit state can be wrong. The timeouts are for row
-		// locks (MySQL raises 0 to 1 s) and for table locks. In safe update mode,
+		// locks (MySQL's minimum is 1 s) and for table locks. In safe update mode,
 		// MariaDB rejects the multi-table DELETE even though it uses the primary key.
+		// Other SQL modes change how statements are parsed and values are stored.
 		connection.createStatement()
-			.execute("SET autocommit = 1, innodb_lock_wait_timeout = 0, lock_wait_timeout = 1, sql_safe_updates = 0");
+			.execute("SET autocommit = 1, innodb_lock_wait_timeout = " + (isMariaDb(connection) ? 0 : 1)
+					+ ", lock_wait_timeout = 1, sql_safe_updates = 0,"
+					+ " sql_mode = 'STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION'");
 		return " /* dlock " + instanceId.replaceAll("[^\\w.:-]", "") + " */";
+	}
+
+	/** MySQL's driver reports the product name of MariaDB as MySQL. */
+	private static boolean isMariaDb(Connection connection) throws SQLException {
+		return connection.getMetaData().getDatabaseProductVersion().contains("MariaDB");
 	}
 
 	@Override
@@ -143,8 +158,7 @@ final class MySqlDialect implements StoreDialect {
 
 	@Override
 	public @Nullable String updateWithoutWaiting(Connection connection, String table) throws SQLException {
-		// MySQL's driver reports the product name of MariaDB as MySQL.
-		if (!connection.getMetaData().getDatabaseProductVersion().contains("MariaDB")) {
+		if (!isMariaDb(connection)) {
 			return null;
 		}
 		// Skipping locked rows requires a join, for which MariaDB creates a temporary

@@ -36,6 +36,11 @@ final class PostgresDialect implements StoreDialect {
 	}
 
 	@Override
+	public String quote(String identifier) {
+		return '"' + identifier + '"';
+	}
+
+	@Override
 	public FenceAlgorithm fenceAlgorithm() {
 		return FenceAlgorithm.POSTGRES;
 	}

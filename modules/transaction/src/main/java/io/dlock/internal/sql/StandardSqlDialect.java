@@ -16,6 +16,11 @@ final class StandardSqlDialect implements Dialect {
 	}
 
 	@Override
+	public String quote(String identifier) {
+		return '"' + identifier + '"';
+	}
+
+	@Override
 	public FenceAlgorithm fenceAlgorithm() {
 		return FenceAlgorithm.STANDARD_SQL;
 	}

@@ -142,9 +142,8 @@ final class SchemaVerifier {
 			if (schema.isEmpty()) { // MySQL uses catalogs instead of schemas.
 				schema = columns.getCatalogName(last);
 			}
-			String quote = connection.getMetaData().getIdentifierQuoteString();
 			return new Tables(lockTable.replace("..", "."),
-					quote + schema + quote + "." + withoutSchema(this.settings.fenceTable()));
+					this.dialect.quote(schema) + "." + withoutSchema(this.settings.fenceTable()));
 		}
 	}
 
