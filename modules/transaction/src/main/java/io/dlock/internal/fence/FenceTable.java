@@ -195,7 +195,7 @@ final class FenceTable {
 
 	private static PreparedStatement prepare(Connection connection, String sql, Object... values) throws SQLException {
 		PreparedStatement statement = connection.prepareStatement(sql);
-		statement.setQueryTimeout(TIMEOUT_SECONDS);
+		Dialect.of(connection).setQueryTimeout(statement, TIMEOUT_SECONDS);
 		for (int i = 0; i < values.length; i++) {
 			statement.setObject(i + 1, values[i]);
 		}

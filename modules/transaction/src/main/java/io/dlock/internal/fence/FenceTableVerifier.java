@@ -61,10 +61,16 @@ public final class FenceTableVerifier {
 		// Not DataSourceUtils: a bean that acquires a lock during its initialization
 		// triggers this method inside its transaction, which must not be committed here.
 		try (Connection connection = this.dataSource.getConnection()) {
-			connection.setAutoCommit(true);
-			verifyOrCreate(connection);
-			validate(connection);
-			return isSinglePool(this.dataSource) ? qualifiedName(connection) : this.table;
+			boolean autoCommit = connection.getAutoCommit();
+			connection.setAutoCommit(true); // Also commits the pool's setup.
+			try {
+				verifyOrCreate(connection);
+				validate(connection);
+				return isSinglePool(this.dataSource) ? qualifiedName(connection) : this.table;
+			}
+			finally {
+				connection.setAutoCommit(autoCommit); // Tomcat's pool does not reset it.
+			}
 		}
 		catch (InvalidConfigurationPropertyValueException ex) {
 			throw ex;
@@ -110,7 +116,7 @@ public final class FenceTableVerifier {
 	/** If the query fails, its statement is closed with the connection. */
 	private static Statement execute(Connection connection, String sql, List<String> parameters) throws SQLException {
 		PreparedStatement statement = connection.prepareStatement(sql);
-		statement.setQueryTimeout(QUERY_TIMEOUT_SECONDS);
+		Dialect.of(connection).setQueryTimeout(statement, QUERY_TIMEOUT_SECONDS);
 		new ArgumentPreparedStatementSetter(parameters.toArray()).setValues(statement);
 		statement.execute();
 		return statement;
@@ -118,7 +124,10 @@ public final class FenceTableVerifier {
 
 	private @Nullable String findReadFailure(Connection connection) {
 		try {
-			jdbcTemplate(connection).queryForList("SELECT id, token, version FROM " + this.table + " WHERE 1 = 0");
+			new JdbcTemplate(new SingleConnectionDataSource(connection, true)).execute((Statement statement) -> {
+				Dialect.of(connection).setQueryTimeout(statement, QUERY_TIMEOUT_SECONDS);
+				return statement.execute("SELECT id, token, version FROM " + this.table + " WHERE 1 = 0");
+			});
 			return null;
 		}
 		catch (BadSqlGrammarException ex) {
@@ -129,7 +138,7 @@ public final class FenceTableVerifier {
 	/** Returns the explanation to report if the table is still unusable afterwards. */
 	private String tryCreate(Connection connection) {
 		try (Statement statement = connection.createStatement()) {
-			statement.setQueryTimeout(QUERY_TIMEOUT_SECONDS);
+			Dialect.of(connection).setQueryTimeout(statement, QUERY_TIMEOUT_SECONDS);
 			return new TableCreator(this.mode, connection, statement::execute).create(Table.FENCE, this.table)
 					? "dlock does not alter existing tables"
 					: "dlock.jdbc.initialize-schema is '" + this.mode.name().toLowerCase(Locale.ROOT) + "'";
@@ -164,12 +173,6 @@ public final class FenceTableVerifier {
 		}
 		return ClassUtils.isPresent("com.zaxxer.hikari.HikariDataSource", FenceTableVerifier.class.getClassLoader())
 				&& dataSource instanceof HikariDataSource;
-	}
-
-	private static JdbcTemplate jdbcTemplate(Connection connection) {
-		JdbcTemplate jdbcTemplate = new JdbcTemplate(new SingleConnectionDataSource(connection, true));
-		jdbcTemplate.setQueryTimeout(QUERY_TIMEOUT_SECONDS);
-		return jdbcTemplate;
 	}
 
 }

@@ -2,6 +2,7 @@ package io.dlock.internal.sql;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Statement;
 
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +41,9 @@ public interface Dialect {
 	 * false, the server reads no row.
 	 */
 	String baselineCondition();
+
+	/** Limits the time of a statement, unless that would affect later statements. */
+	void setQueryTimeout(Statement statement, int seconds) throws SQLException;
 
 	/** Returns whether the server is known not to have started a transaction yet. */
 	boolean isIdle(Connection connection) throws SQLException;

@@ -43,6 +43,11 @@ final class H2Dialect implements StoreDialect {
 	}
 
 	@Override
+	public void setQueryTimeout(Statement statement, int seconds) {
+		// H2 would keep the timeout for the whole connection. Its LOCK_TIMEOUT applies.
+	}
+
+	@Override
 	public boolean isIdle(Connection connection) {
 		return false;
 	}

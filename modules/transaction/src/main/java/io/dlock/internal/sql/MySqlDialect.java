@@ -53,6 +53,11 @@ final class MySqlDialect implements StoreDialect {
 	}
 
 	@Override
+	public void setQueryTimeout(Statement statement, int seconds) throws SQLException {
+		statement.setQueryTimeout(seconds);
+	}
+
+	@Override
 	public boolean isIdle(Connection connection) {
 		return false;
 	}

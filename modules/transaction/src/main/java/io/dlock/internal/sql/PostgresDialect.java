@@ -51,6 +51,11 @@ final class PostgresDialect implements StoreDialect {
 	}
 
 	@Override
+	public void setQueryTimeout(Statement statement, int seconds) throws SQLException {
+		statement.setQueryTimeout(seconds);
+	}
+
+	@Override
 	public boolean isIdle(Connection connection) throws SQLException {
 		return connection.isWrapperFor(BaseConnection.class)
 				&& connection.unwrap(BaseConnection.class).getTransactionState() == TransactionState.IDLE;

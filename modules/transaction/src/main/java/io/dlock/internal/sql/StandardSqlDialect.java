@@ -2,6 +2,7 @@ package io.dlock.internal.sql;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Statement;
 
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +29,11 @@ final class StandardSqlDialect implements Dialect {
 	@Override
 	public String baselineCondition() {
 		return "1 = 1";
+	}
+
+	@Override
+	public void setQueryTimeout(Statement statement, int seconds) throws SQLException {
+		statement.setQueryTimeout(seconds);
 	}
 
 	@Override
