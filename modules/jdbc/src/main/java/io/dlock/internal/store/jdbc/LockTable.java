@@ -29,6 +29,8 @@ import io.dlock.internal.store.SerializedLock;
 import io.dlock.internal.store.StoredLock;
 import io.dlock.internal.store.jdbc.LockRow.Change;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Executes the SQL for the lock table, which has a {@link LockRow} for each key. An
@@ -39,6 +41,8 @@ import org.jspecify.annotations.Nullable;
  * was read, and skip rows that another session has locked.
  */
 final class LockTable implements AutoCloseable {
+
+	private static final Logger logger = LoggerFactory.getLogger(LockTable.class);
 
 	private static final int VALIDATION_TIMEOUT_SECONDS = 2;
 
@@ -380,14 +384,19 @@ final class LockTable implements AutoCloseable {
 	}
 
 	/**
-	 * Returns a value that identifies the server process. The query refers to the lock
-	 * table so that a proxy that routes statements sends it to the primary.
+	 * Returns a value that identifies the server process, or an empty string if it is
+	 * unknown. The query refers to the lock table so that a proxy that routes statements
+	 * sends it to the primary.
 	 */
 	String serverIdentity() throws SQLException {
 		String sql = "SELECT %s, COUNT(*) FROM %s WHERE 1 = 0".formatted(this.dialect.serverIdentity(), this.name);
 		try (Statement statement = execute(StatementOption.MAY_BLOCK, sql, List.of());
 				ResultSet row = statement.getResultSet()) {
 			return row.next() ? String.valueOf(row.getString(1)) : "";
+		}
+		catch (SQLException ex) {
+			rethrowUnlessDenied(ex);
+			return "";
 		}
 	}
 
@@ -411,6 +420,19 @@ final class LockTable implements AutoCloseable {
 				}
 			}
 		}
+		catch (SQLException ex) {
+			rethrowUnlessDenied(ex);
+		}
+	}
+
+	/**
+	 * Diagnostic queries are optional, because hardening scripts revoke access to them.
+	 */
+	private static void rethrowUnlessDenied(SQLException ex) throws SQLException {
+		if (!SqlErrors.isAccessDenied(ex)) {
+			throw ex;
+		}
+		logger.debug("Skipped a diagnostic query that the database denied: {}", ex.getMessage());
 	}
 
 	/**

@@ -20,8 +20,10 @@ record VerifiedConnection(LockTable table, SchemaVerifier.Tables tables, String 
 	static VerifiedConnection verify(JdbcStoreSettings settings, LockTable table, TableValidator validator)
 			throws SQLException {
 		SchemaVerifier.Tables tables = new SchemaVerifier(settings, table, validator).verify();
-		table.pollDenied(); // The query for a table that did not exist yet has failed.
-		return new VerifiedConnection(table, tables, table.serverIdentity(), JdbcFence.address(table.connection()));
+		String server = table.serverIdentity();
+		table.pollDenied(); // A query for a missing table or for diagnostics may have
+							// failed.
+		return new VerifiedConnection(table, tables, server, JdbcFence.address(table.connection()));
 	}
 
 	boolean hasSameTableAs(VerifiedConnection other) {
