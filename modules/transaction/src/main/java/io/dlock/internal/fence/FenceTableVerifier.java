@@ -66,7 +66,9 @@ public final class FenceTableVerifier {
 			try {
 				verifyOrCreate(connection);
 				validate(connection);
-				return isSinglePool(this.dataSource) ? qualifiedName(connection) : this.table;
+				// A transaction may change its search_path or catalog before it commits.
+				return isSinglePool(this.dataSource) ? Dialect.qualify(connection, this.table, QUERY_TIMEOUT_SECONDS)
+						: this.table;
 			}
 			finally {
 				connection.setAutoCommit(autoCommit); // Tomcat's pool does not reset it.
@@ -146,19 +148,6 @@ public final class FenceTableVerifier {
 		catch (SQLException ex) {
 			return "it could not be created (" + ex.getMessage() + ")";
 		}
-	}
-
-	/**
-	 * Qualifies the table with its schema, so that a transaction which changes its
-	 * {@code search_path} or catalog still commits against the same table.
-	 */
-	private String qualifiedName(Connection connection) throws SQLException {
-		if (this.table.contains(".")) {
-			return this.table;
-		}
-		Dialect dialect = Dialect.of(connection);
-		String schema = dialect.findSchema(connection, this.table, QUERY_TIMEOUT_SECONDS);
-		return (schema != null) ? dialect.quote(schema) + "." + this.table : this.table;
 	}
 
 	/**

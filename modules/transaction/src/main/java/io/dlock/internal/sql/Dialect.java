@@ -25,6 +25,16 @@ public interface Dialect {
 		};
 	}
 
+	/**
+	 * Returns the name of an existing table with its schema, if that is known, so that it
+	 * refers to the same table in a session with another default schema.
+	 */
+	static String qualify(Connection connection, String table, int timeoutSeconds) throws SQLException {
+		Dialect dialect = of(connection);
+		String schema = table.contains(".") ? null : dialect.findSchema(connection, table, timeoutSeconds);
+		return (schema != null) ? dialect.quote(schema) + "." + table : table;
+	}
+
 	/** Returns the platform in the name of the {@link SchemaScript}. */
 	String platform();
 

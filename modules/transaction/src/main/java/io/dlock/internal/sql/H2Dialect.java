@@ -63,8 +63,10 @@ final class H2Dialect implements StoreDialect {
 	}
 
 	@Override
-	public @Nullable String findSchema(Connection connection, String table, int timeoutSeconds) {
-		return null;
+	public @Nullable String findSchema(Connection connection, String table, int timeoutSeconds) throws SQLException {
+		try (PreparedStatement statement = connection.prepareStatement("SELECT id FROM " + table)) {
+			return statement.getMetaData().getSchemaName(1);
+		}
 	}
 
 	@Override
@@ -208,6 +210,11 @@ final class H2Dialect implements StoreDialect {
 				+ " QUALIFY ROW_NUMBER() OVER (PARTITION BY id ORDER BY version DESC) > 1) b"
 				+ " ON a._ROWID_ = older WHEN MATCHED THEN DELETE;")
 			.formatted(table);
+	}
+
+	@Override
+	public String addKey(Query query, String table) {
+		return "ADD UNIQUE (id)"; // The table may have another primary key.
 	}
 
 }

@@ -10,6 +10,7 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
@@ -77,7 +78,11 @@ final class MySqlDialect implements StoreDialect {
 
 	@Override
 	public @Nullable String findSchema(Connection connection, String table, int timeoutSeconds) throws SQLException {
-		return connection.getCatalog();
+		// The driver's catalog misses a USE in the pool's initialization SQL.
+		try (Statement statement = connection.createStatement();
+				ResultSet row = statement.executeQuery("SELECT DATABASE()")) {
+			return row.next() ? row.getString(1) : null;
+		}
 	}
 
 	@Override
@@ -226,7 +231,7 @@ final class MySqlDialect implements StoreDialect {
 				SELECT 1 FROM information_schema.tables WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE())
 				AND table_name = ? AND engine <> 'InnoDB'""",
 				List.of(table.substring(0, Math.max(dot, 0)), table.substring(dot + 1)))) {
-			return "It does not use InnoDB. Run: ALTER TABLE " + table + " ENGINE = InnoDB;";
+			return "It does not use InnoDB. Run: ALTER TABLE %s ENGINE = InnoDB;";
 		}
 		// Any write by a waiter would end the holder's lease.
 		if (query.findsRow("SHOW COLUMNS FROM " + table
@@ -245,6 +250,25 @@ final class MySqlDialect implements StoreDialect {
 				+ " DELETE %1$s FROM %1$s JOIN %1$s b USING (id) WHERE (%1$s.version, %1$s.dlock_copy) < (b.version, b.dlock_copy);"
 				+ " ALTER TABLE %1$s DROP dlock_copy, DROP INDEX dlock_copy;")
 			.formatted(table);
+	}
+
+	@Override
+	public String addKey(Query query, String table) throws SQLException {
+		// The ID must be the primary key. With a secondary index on it, MySQL's upsert
+		// locks a gap in the primary key, so commits under unrelated locks deadlock.
+		List<String> oldKey = new ArrayList<>();
+		try (Statement statement = query.execute("SHOW INDEX FROM " + table + " WHERE Key_name = 'PRIMARY'", List.of());
+				ResultSet rows = statement.getResultSet()) {
+			while (rows.next()) {
+				oldKey.add(quote(rows.getString("Column_name")));
+			}
+		}
+		if (oldKey.equals(List.of("`my_row_id`"))) {
+			// MySQL has generated this key, and only drops it together with its column.
+			return "DROP PRIMARY KEY, DROP my_row_id, ADD PRIMARY KEY (id)";
+		}
+		return oldKey.isEmpty() ? "ADD PRIMARY KEY (id)"
+				: "DROP PRIMARY KEY, ADD PRIMARY KEY (id), ADD UNIQUE (" + String.join(", ", oldKey) + ")";
 	}
 
 }

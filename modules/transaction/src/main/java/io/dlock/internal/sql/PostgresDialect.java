@@ -240,7 +240,7 @@ final class PostgresDialect implements StoreDialect {
 				defect = "Its key on 'id' is deferrable. Recreate that constraint without DEFERRABLE.";
 			}
 			else if (row.getBoolean("unlogged")) {
-				defect = "It is unlogged, so a crash would empty it. Run: ALTER TABLE " + table + " SET LOGGED;";
+				defect = "It is unlogged, so a crash would empty it. Run: ALTER TABLE %s SET LOGGED;";
 			}
 			return new Structure(row.getString("name"), defect);
 		}
@@ -250,6 +250,12 @@ final class PostgresDialect implements StoreDialect {
 	public String deleteDuplicates(String table) {
 		return "DELETE FROM %1$s a USING %1$s b WHERE a.id = b.id AND (a.version, a.ctid) < (b.version, b.ctid);"
 			.formatted(table);
+	}
+
+	@Override
+	public String addKey(Query query, String table) throws SQLException {
+		String sql = "SELECT 1 FROM pg_index WHERE indrelid = to_regclass(?) AND indisprimary";
+		return query.findsRow(sql, List.of(table)) ? "ADD UNIQUE (id)" : "ADD PRIMARY KEY (id)";
 	}
 
 }

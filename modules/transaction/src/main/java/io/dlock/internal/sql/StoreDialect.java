@@ -121,6 +121,9 @@ public interface StoreDialect extends Dialect {
 	 */
 	String deleteDuplicates(String table);
 
+	/** Returns the {@code ALTER TABLE} clauses that add the missing key on {@code id}. */
+	String addKey(Query query, String table) throws SQLException;
+
 	/** What a statement needs. A dialect ignores the options that do not apply to it. */
 	enum StatementOption {
 
@@ -158,7 +161,8 @@ public interface StoreDialect extends Dialect {
 	 * How a table is stored.
 	 *
 	 * @param index the name of a unique index on {@code id} alone, if there is one
-	 * @param defect a problem that is specific to the database, and its repair
+	 * @param defect a problem that is specific to the database, and its repair. Its
+	 * format argument is the table
 	 */
 	record Structure(@Nullable String index, @Nullable String defect) {
 	}

@@ -55,6 +55,9 @@ final class LockTable implements AutoCloseable {
 
 	private final String name;
 
+	/** The name in SQL for an administrator, whose session may have another schema. */
+	String qualifiedName;
+
 	final StoreDialect dialect;
 
 	/** The settings of the data source before the connection was opened, if known. */
@@ -93,6 +96,7 @@ final class LockTable implements AutoCloseable {
 		this.dialect = storeDialect;
 		this.connection = connection;
 		this.name = name;
+		this.qualifiedName = name;
 		this.statementComment = this.dialect.initializeSession(instanceId, connection);
 		this.select = this.dialect.selectWithClock(name,
 				List.of("id", "version", "name", "holder", "token", this.dialect.selectTimestamp("expires_at"),
@@ -472,7 +476,7 @@ final class LockTable implements AutoCloseable {
 	CorruptLockDataException corruptRow(LockRow row, RuntimeException cause) {
 		return new CorruptLockDataException(
 				"The lock's row is corrupt (%s). To remove it, run: DELETE FROM %s WHERE id = '%s'"
-					.formatted(cause.getMessage(), this.name, row.id()));
+					.formatted(cause.getMessage(), this.qualifiedName, row.id()));
 	}
 
 	/**

@@ -137,14 +137,18 @@ final class SchemaVerifier {
 			ResultSetMetaData columns = rows.getMetaData();
 			String lockTable = String.join(".", connection.getCatalog(), this.dialect.schemaOf(columns, 1),
 					withoutSchema(this.settings.table()));
-			int last = columns.getColumnCount();
-			String schema = this.dialect.schemaOf(columns, last);
-			if (schema.isEmpty()) { // MySQL uses catalogs instead of schemas.
-				schema = columns.getCatalogName(last);
-			}
+			this.locks.qualifiedName = qualify(this.settings.table(), columns, 1);
 			return new Tables(lockTable.replace("..", "."),
-					this.dialect.quote(schema) + "." + withoutSchema(this.settings.fenceTable()));
+					qualify(this.settings.fenceTable(), columns, columns.getColumnCount()));
 		}
+	}
+
+	private String qualify(String table, ResultSetMetaData columns, int column) throws SQLException {
+		String schema = this.dialect.schemaOf(columns, column);
+		if (schema.isEmpty()) { // MySQL uses catalogs instead of schemas.
+			schema = columns.getCatalogName(column);
+		}
+		return this.dialect.quote(schema) + "." + withoutSchema(table);
 	}
 
 	private @Nullable String validate(String table, Table definition) throws SQLException {

@@ -124,7 +124,7 @@ class JdbcLockStoreTests {
 			update("holder = 'someone'");
 			assertThatThrownBy(() -> this.two.tryAcquire(KEY, 1, LONG_TTL))
 				.hasCauseInstanceOf(CorruptLockDataException.class)
-				.hasMessageContaining("DELETE FROM dlock_locks WHERE id = '");
+				.hasMessageMatching(".*DELETE FROM \\S+\\.dlock_locks WHERE id = '.*");
 			assertThat(this.two.listLocks(10).locks()).extracting((lock) -> lock.holder().key())
 				.containsExactly("another");
 		}

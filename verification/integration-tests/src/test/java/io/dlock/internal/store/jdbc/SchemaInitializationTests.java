@@ -10,6 +10,7 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
 import java.util.TimeZone;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -56,6 +57,7 @@ import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.util.StringUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
@@ -138,6 +140,8 @@ class SchemaInitializationTests {
 		abstract String createUser(String name);
 
 		abstract String dropKey(String table);
+
+		abstract void selectSchema(DriverManagerDataSource dataSource, String schema);
 
 		abstract Stream<Arguments> unsafeInThisDatabase();
 
@@ -332,12 +336,34 @@ class SchemaInitializationTests {
 				// No lock operation depends on this key, so only a verification notices.
 				this.server.execute(dropKey("dlock_fence"),
 						"INSERT INTO dlock_fence VALUES ('a', 2, 2), ('a', 2, 2), ('a', 1, 1), ('b', 5, 1)");
-				String message = awaitRejection(context);
-				this.server
-					.execute(message.substring(message.indexOf("run: ") + 5, message.lastIndexOf(';')).split(";"));
+				runRepair(awaitRejection(context));
 				awaitLock(context);
 				assertThat(this.server.queryForInt("SELECT SUM(token) FROM dlock_fence")).isEqualTo(2 + 5);
 			});
+		}
+
+		/** Runs the SQL of a message in a new session, as an administrator would. */
+		void runRepair(String message) {
+			this.server.execute(message.substring(message.indexOf("run: ") + 5, message.lastIndexOf(';')).split(";"));
+		}
+
+		@ParameterizedTest
+		@ValueSource(strings = { "", ", PRIMARY KEY (id, token)", ", row_id SERIAL, PRIMARY KEY (row_id)" })
+		void repairReachesTableInSchemaOfPool(String key) {
+			SchemaScripts.run(this.dataSource);
+			this.server.execute("CREATE SCHEMA billing", "CREATE TABLE billing.dlock_fence"
+					+ " (id VARCHAR(64) NOT NULL, token BIGINT NOT NULL, version BIGINT NOT NULL" + key + ")");
+			try {
+				DriverManagerDataSource billing = new DriverManagerDataSource(this.server.url(), "dlock", "");
+				selectSchema(billing, "billing");
+				FenceTableVerifier verifier = new FenceTableVerifier(billing, "dlock_fence",
+						SchemaInitializationMode.NEVER);
+				runRepair(catchThrowable(verifier::verify).getMessage());
+				assertThatNoException().isThrownBy(verifier::verify);
+			}
+			finally {
+				this.server.execute("DROP TABLE billing.dlock_fence", "DROP SCHEMA billing");
+			}
 		}
 
 		static String awaitRejection(ApplicationContext context) {
@@ -482,6 +508,38 @@ class SchemaInitializationTests {
 			return "CREATE USER " + name;
 		}
 
+		@Override
+		void selectSchema(DriverManagerDataSource dataSource, String schema) {
+			dataSource.setCatalog(schema);
+		}
+
+		/**
+		 * With a secondary index on the ID, MySQL's upsert also locks the end of the
+		 * primary key, where the upsert of every other commit inserts its row.
+		 */
+		void assertRepairedFenceLocksOnlyItsRow() throws SQLException {
+			FenceTableVerifier verifier = new FenceTableVerifier(
+					new DriverManagerDataSource(this.server.url(), "dlock", ""), "dlock_fence",
+					SchemaInitializationMode.NEVER);
+			runRepair(catchThrowable(verifier::verify).getMessage());
+			String upsert = "INSERT INTO dlock_fence (id, token, version) VALUES ('%s', 0, 0)"
+					+ " ON DUPLICATE KEY UPDATE id = id";
+			this.server.execute(upsert.formatted("a"));
+			try (Connection paused = this.server.connect()) {
+				paused.setAutoCommit(false);
+				paused.createStatement().execute(upsert.formatted("a"));
+				assertThatNoException()
+					.isThrownBy(() -> this.server.execute("SET innodb_lock_wait_timeout = 1", upsert.formatted("b")));
+			}
+		}
+
+		@Test
+		void commitDoesNotBlockOtherKeysAfterRepairOfSurrogateKey() throws SQLException {
+			this.server
+				.execute(SchemaScripts.CREATE_FENCE_TABLE.replaceAll(KEY, "row_id BIGINT AUTO_INCREMENT PRIMARY KEY"));
+			assertRepairedFenceLocksOnlyItsRow();
+		}
+
 		/** This mode hides the engine from SHOW CREATE TABLE. */
 		@Test
 		void engineIsCheckedInAnsiModeWithStreamingResults() {
@@ -527,6 +585,11 @@ class SchemaInitializationTests {
 		}
 
 		@Override
+		void selectSchema(DriverManagerDataSource dataSource, String schema) {
+			dataSource.setSchema(schema.toUpperCase(Locale.ROOT));
+		}
+
+		@Override
 		String dropKey(String table) {
 			return "ALTER TABLE " + table + " DROP PRIMARY KEY";
 		}
@@ -551,6 +614,11 @@ class SchemaInitializationTests {
 
 		InPostgres() {
 			super("postgres", "postgresql");
+		}
+
+		@Override
+		void selectSchema(DriverManagerDataSource dataSource, String schema) {
+			dataSource.setSchema(schema);
 		}
 
 		@Override
@@ -619,6 +687,18 @@ class SchemaInitializationTests {
 
 		InMySql() {
 			super("mysql");
+		}
+
+		@Test
+		void commitDoesNotBlockOtherKeysAfterRepairOfGeneratedKey() throws SQLException {
+			this.server.execute("SET GLOBAL sql_generate_invisible_primary_key = ON");
+			try {
+				this.server.execute(SchemaScripts.CREATE_FENCE_TABLE.replaceAll(",\\s*" + KEY, ""));
+				assertRepairedFenceLocksOnlyItsRow();
+			}
+			finally {
+				this.server.execute("SET GLOBAL sql_generate_invisible_primary_key = OFF");
+			}
 		}
 
 	}
