@@ -104,8 +104,19 @@ if is_group(value) and is_member(GRANT_ID) then
   return grant_shared(GRANT_ID, TTL)
 end
 if string.find(value, GRANT_ID .. ' ', 1, true) == 1 then
+  local token = tonumber(string.match(value, ' (%d+)'))
+  -- Redis does not roll back, so the earlier attempt may have failed after the grant, for example on a denied command.
+  if METADATA_NAME then
+    if not has_newer_metadata(METADATA_NAME, ARGV[9]) then
+      write_metadata(METADATA_NAME, token, ARGV[10], ARGV[11])
+    elseif has_newer_metadata(METADATA_NAME, token - 1) and not has_newer_metadata(METADATA_NAME, token + 63) then
+      extend_metadata(ARGV[11]) -- the entry has one of this grant's tokens, so the earlier attempt has written it
+    else
+      return {} -- the requester releases the lock, as it does after any attempt that has failed
+    end
+  end
   redis.call('PEXPIRE', LOCK, TTL)
-  return tonumber(string.match(value, ' (%d+)'))
+  return token
 end
 
 if not WAITS then

@@ -10,12 +10,15 @@ local last_token = tonumber(fence or 0)
 -- Tokens follow the clock, so they increase even if the fence is lost, and they exceed the fence, so they increase even
 -- if the clock is set back. The fence must outlive every earlier grant, which may have had a longer TTL, so its own TTL
 -- is never shortened.
+--
+-- The lock is written last. Redis does not roll back a script that fails, and a retry that finds its own lock does not
+-- write the fence.
 local function grant(id, ttl)
   local token = math.max(last_token + 1, NOW_MICROS)
   local holder = id or string.format('shared:%.0f', token)
-  redis.call('SET', LOCK, string.format('%s %.0f', holder, token), 'PX', ttl)
   local fence_ttl = math.max(60000 + 20 * ttl, fence and redis.call('PTTL', FENCE) or 0)
   redis.call('SET', FENCE, string.format('%.0f', token + 63), 'PX', fence_ttl)
+  redis.call('SET', LOCK, string.format('%s %.0f', holder, token), 'PX', ttl)
   return token
 end
 

@@ -53,9 +53,10 @@ dequeue(GRANT_ID)
 if is_holder and RETAINS then
   -- No grant has the counter 0, so a delayed release or renewal cannot affect the retained lock.
   local retained_value = string.gsub(value, ':%d+ ', ':0 ')
+  local waiters = redis.call('ZRANGE', QUEUE, 0, -1) -- before the write, because a retry would not get this far
   redis.call('SET', LOCK, retained_value, 'PX', RETENTION)
   -- No notification is sent when a key expires, so the waiters must learn the new TTL now and poll when it ends.
-  for _, id in ipairs(redis.call('ZRANGE', QUEUE, 0, -1)) do
+  for _, id in ipairs(waiters) do
     notify(id)
   end
   return

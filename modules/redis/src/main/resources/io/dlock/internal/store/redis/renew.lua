@@ -34,8 +34,9 @@ if value ~= EXPECTED then
     return { value or '' }
   end
   redis.call('DEL', LOCK) -- the first write, in case Redis is out of memory
-  redis.call('SET', LOCK, EXPECTED)
-  redis.call('SET', FENCE, string.format('%.0f', last_token))
+  -- Both keys expire even if a later command fails. As in grant.lua, the lock is written last.
+  redis.call('SET', FENCE, string.format('%.0f', last_token), 'PX', 60000 + 20 * TTL)
+  redis.call('SET', LOCK, EXPECTED, 'PX', TTL)
   if MEMBERS then
     redis.call('DEL', MEMBERS)
   end

@@ -6,8 +6,12 @@ local function has_newer_metadata(name, token)
   return stored_token and tonumber(stored_token) > tonumber(token)
 end
 
--- Writes an entry. All entries of a lock share one TTL, which is never shortened.
+-- All entries of a lock share one TTL, which is never shortened.
+local function extend_metadata(ttl)
+  redis.call('PEXPIRE', METADATA, math.max(ttl, redis.call('PTTL', METADATA)))
+end
+
 local function write_metadata(name, token, value, ttl)
   redis.call('HSET', METADATA, name, string.format('%.0f ', token) .. value)
-  redis.call('PEXPIRE', METADATA, math.max(ttl, redis.call('PTTL', METADATA)))
+  extend_metadata(ttl)
 end
