@@ -40,6 +40,8 @@ public class RedisLockStore implements LockStore {
 
 	private final RedisKeys keys;
 
+	private final RejectedCommandLogger rejectedCommands = new RejectedCommandLogger();
+
 	/** Null while the store is stopped. */
 	private volatile @Nullable RedisConnector connector;
 
@@ -246,6 +248,9 @@ public class RedisLockStore implements LockStore {
 		Throwable translated = RedisErrors.translate(failure);
 		if (RedisErrors.hasErrorCode(translated, "READONLY")) {
 			connector.abandon("the server is a replica");
+		}
+		if (RedisErrors.isUnavailableCommand(translated)) {
+			this.rejectedCommands.onRejected(description(), RedisErrors.describe(translated));
 		}
 		if (RedisErrors.isTimeout(translated)) {
 			return new RedisCommandTimeoutException("no response within " + this.commandTimeout.toMillis() + " ms");

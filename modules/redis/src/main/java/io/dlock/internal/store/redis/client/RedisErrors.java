@@ -38,13 +38,18 @@ public final class RedisErrors {
 	 */
 	private static final String PENDING_LOOKUP = "Unable to connect to \\S+ (\\S+ClosedChannelException(?!.*SSL/TLS)|Timeout after)";
 
+	/** Matches a command that the ACL denies. The text varies within a script. */
+	private static final String FORBIDDEN = "NOPERM|can't run this command|ACL failure";
+
+	/** Matches a command that was disabled, apart from those of the handshake. */
+	private static final String UNKNOWN = "(?i:unknown (\\w+ )?command)(?! .(AUTH|HELLO))";
+
 	/** The first remedy that matches an error applies. */
 	private static final List<Remedy> REMEDIES = List.of(
 			Remedy.always("WRONGPASS|NOAUTH",
 					"set dlock.username and dlock.password, dlock.sentinel.username and dlock.sentinel.password,"
 							+ " or their spring.data.redis equivalents if those configure this address"),
-			Remedy.always("NOPERM|can't run this command|ACL failure",
-					"grant the Redis user the permissions listed in the dlock documentation"),
+			Remedy.always(FORBIDDEN, "grant the Redis user the permissions listed in the dlock documentation"),
 			Remedy.always("WRONGTYPE", "another program has written to the keys of this lock. Delete them"),
 			Remedy.always("READONLY",
 					"the server is a replica. Unless a failover is in progress, configure the address of the master"
@@ -62,6 +67,7 @@ public final class RedisErrors {
 			Remedy.always("bad lua script", "set script_check_enable to 0 in the parameters of the managed service"),
 			Remedy.forSetup("unknown command .SENTINEL|cluster support disabled",
 					"the server is neither a sentinel nor a cluster node. Set dlock.host"),
+			Remedy.always(UNKNOWN, "enable the commands listed in the dlock documentation on the server"),
 			Remedy.forSetup("not an SSL/TLS record|handshake timed out",
 					"the server does not use TLS on this port. Configure its TLS port, or set dlock.ssl.enabled to false"),
 			Remedy.always("certificate_required",
@@ -93,6 +99,8 @@ public final class RedisErrors {
 							+ " Increase dlock.connect-timeout and dlock.command-timeout"));
 
 	private static final Pattern ACCESS_DENIED = Pattern.compile("\\b(WRONGPASS|NOAUTH|NOPERM)\\b");
+
+	private static final Pattern UNAVAILABLE_COMMAND = Pattern.compile(FORBIDDEN + "|" + UNKNOWN);
 
 	private static final Pattern HOST_NAME_MISMATCH = Pattern.compile("No (subject alternative|name matching)");
 
@@ -239,6 +247,11 @@ public final class RedisErrors {
 	/** Returns whether authentication or authorization failed, so a retry is futile. */
 	public static boolean isAccessDenied(Throwable failure) {
 		return ACCESS_DENIED.matcher(describe(failure)).find();
+	}
+
+	/** Returns whether a translated failure reports a forbidden or unknown command. */
+	public static boolean isUnavailableCommand(Throwable failure) {
+		return failure instanceof CommandRejectedException && UNAVAILABLE_COMMAND.matcher(describe(failure)).find();
 	}
 
 	/** Returns whether a translated failure has an error code such as READONLY. */

@@ -1,0 +1,46 @@
+package io.dlock.internal.store.redis;
+
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Logs the commands that Redis rejects as forbidden or unknown. They are not reported as
+ * an outage, because the probe lock needs fewer commands and ends the outage immediately.
+ * This class is thread-safe.
+ */
+final class RejectedCommandLogger {
+
+	private static final Logger logger = LoggerFactory.getLogger(RejectedCommandLogger.class);
+
+	/** A reply is logged again, because up to Redis 7.0 it does not name the command. */
+	private static final long INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+	/** Replies that name a key can all be different. */
+	private static final int MAX_REPLIES_PER_INTERVAL = 3;
+
+	/** The replies that were logged in the current interval. Guarded by {@code this}. */
+	private final Set<String> logged = new HashSet<>();
+
+	/** Guarded by {@code this}. */
+	private long intervalEndsAt = System.nanoTime();
+
+	void onRejected(String server, String reply) {
+		if (markLogged(reply)) {
+			logger.warn("{} rejected a command that dlock requires, so locks and jobs can fail ({})", server, reply);
+		}
+	}
+
+	private synchronized boolean markLogged(String reply) {
+		long now = System.nanoTime();
+		if (now - this.intervalEndsAt >= 0) {
+			this.intervalEndsAt = now + INTERVAL_NANOS;
+			this.logged.clear();
+		}
+		return this.logged.size() < MAX_REPLIES_PER_INTERVAL && this.logged.add(reply);
+	}
+
+}
