@@ -3,6 +3,7 @@ package io.dlock.autoconfigure;
 import java.util.List;
 import java.util.Objects;
 
+import io.dlock.autoconfigure.DlockProperties.Store;
 import io.dlock.internal.diagnostics.EnabledProperty;
 import io.dlock.internal.lifecycle.ApplicationBeans;
 import org.jspecify.annotations.Nullable;
@@ -106,7 +107,7 @@ class Boot3RedisImportFilter implements AutoConfigurationImportFilter, Environme
 			return "spring.data.redis.* is set";
 		}
 		if (isSet(binder, "spring.cache.redis")
-				|| "redis".equalsIgnoreCase(environment.getProperty("spring.cache.type"))) {
+				|| "redis".equalsIgnoreCase(binder.bind("spring.cache.type", String.class).orElse(""))) {
 			return "the application caches in Redis";
 		}
 		ClassLoader classLoader = beanFactory.getBeanClassLoader();
@@ -136,9 +137,8 @@ class Boot3RedisImportFilter implements AutoConfigurationImportFilter, Environme
 		if (!EnabledProperty.isEnabled(environment)) {
 			return false;
 		}
-		DlockProperties properties = binder.bindOrCreate("dlock", DlockProperties.class);
-		return (properties.store() == null || properties.store() == DlockProperties.Store.REDIS)
-				&& !properties.hasAddress();
+		return binder.bind("dlock.store", Store.class).orElse(Store.REDIS) == Store.REDIS
+				&& !DlockProperties.hasAddress(binder);
 	}
 
 	private static boolean isSet(Binder binder, String prefix) {

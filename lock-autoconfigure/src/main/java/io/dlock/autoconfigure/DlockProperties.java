@@ -6,12 +6,15 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 import io.dlock.LockOptions;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.InitializingBean;
 import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
 import org.springframework.format.annotation.DurationFormat;
@@ -265,6 +268,16 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	boolean hasAddress() {
 		return this.url != null || this.host != null || this.port != null || this.sentinel.isSet()
 				|| !this.cluster.nodes().isEmpty();
+	}
+
+	/**
+	 * Like {@link #hasAddress()}, but without converting any value, which may contain a
+	 * placeholder that the application's own configurer has yet to resolve.
+	 */
+	static boolean hasAddress(Binder binder) {
+		return Stream.of("url", "host", "port", "sentinel.nodes", "cluster.nodes")
+			.flatMap((name) -> binder.bind("dlock." + name, Bindable.listOf(String.class)).orElse(List.of()).stream())
+			.anyMatch(StringUtils::hasText);
 	}
 
 	/** Returns a description that omits credentials. */

@@ -63,6 +63,12 @@ class AheadOfTimeTests {
 	}
 
 	@Test
+	void dlockCannotBeDisabledAtRuntime() throws Exception {
+		assertThat(application.run("--dlock.enabled=false"))
+			.anyMatch((line) -> line.contains("Ahead-of-time processing enabled dlock"));
+	}
+
+	@Test
 	void fenceTableIsResolvedAtRuntime() throws Exception {
 		assertThat(application.run("--dlock.fence.table=tokens", "--dlock.jdbc.initialize-schema=never"))
 			.anyMatch((line) -> line.contains("'tokens' for configuration property 'dlock.fence.table'"))

@@ -291,6 +291,15 @@ class StarterConventionsTests {
 		assertThat(output).contains("Skipped Spring Boot's Redis auto-configuration").doesNotContain("stays enabled");
 	}
 
+	/** The application's own placeholder configurer runs after the filter. */
+	@Test
+	void boot3RedisDecisionToleratesUnresolvedPlaceholders() {
+		assertThat(keepsBoot3Redis(Job.class, "dlock.port=${redis.port}")).isFalse();
+		assertThat(keepsBoot3Redis(Job.class, "dlock.sentinel.nodes[0]=${sentinel}", "dlock.ttl=${ttl}")).isFalse();
+		assertThat(keepsBoot3Redis(Job.class, "dlock.host=locks", "spring.cache.type=${cache}")).isFalse();
+		assertThat(keepsBoot3Redis(Job.class, "dlock.host=", "dlock.ttl=${ttl}")).isTrue();
+	}
+
 	@Test
 	void boot3RedisDecisionIsLoggedOnce(CapturedOutput output) {
 		Boot3RedisImportFilter filter = boot3Filter(Job.class, "dlock.host=locks");

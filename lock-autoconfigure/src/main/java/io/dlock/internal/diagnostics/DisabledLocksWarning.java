@@ -11,6 +11,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import org.springframework.aot.AotDetector;
+import org.springframework.boot.autoconfigure.condition.ConditionEvaluationReport;
+import org.springframework.boot.autoconfigure.condition.ConditionEvaluationReport.ConditionAndOutcomes;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.event.ContextRefreshedEvent;
@@ -40,7 +42,8 @@ class DisabledLocksWarning implements ApplicationListener<ContextRefreshedEvent>
 			return;
 		}
 		this.warned = true;
-		StringBuilder message = new StringBuilder("dlock is disabled (dlock.enabled=false)");
+		StringBuilder message = new StringBuilder("dlock is disabled, because dlock.enabled was false when the"
+				+ " auto-configuration was evaluated. A later value has no effect");
 		if (!unprotected.isEmpty()) {
 			message.append(". These methods run without a lock, on every instance: ")
 				.append(String.join(", ", unprotected));
@@ -53,9 +56,19 @@ class DisabledLocksWarning implements ApplicationListener<ContextRefreshedEvent>
 
 	/** With ahead-of-time processing, the value at build time is the one that counts. */
 	private static boolean isDisabled(ConfigurableApplicationContext context) {
-		boolean mayBeDisabled = AotDetector.useGeneratedArtifacts()
+		boolean mayBeDisabled = AotDetector.useGeneratedArtifacts() || wasSkipped(context)
 				|| !EnabledProperty.isEnabled(context.getEnvironment());
 		return mayBeDisabled && !context.containsBean("dlockRegistrySettings");
+	}
+
+	/**
+	 * A configuration server may have changed the property since the condition read it.
+	 */
+	private static boolean wasSkipped(ConfigurableApplicationContext context) {
+		ConditionAndOutcomes outcomes = ConditionEvaluationReport.get(context.getBeanFactory())
+			.getConditionAndOutcomesBySource()
+			.get("io.dlock.autoconfigure.DlockAutoConfiguration");
+		return outcomes != null && !outcomes.isFullMatch();
 	}
 
 }

@@ -10,6 +10,10 @@ import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+import org.springframework.aot.AotDetector;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.source.ConfigurationProperty;
@@ -32,6 +36,8 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
  * defines {@code DLOCK_SERVICE_HOST} for a service named "dlock".
  */
 public final class PropertyNameValidator implements BeanFactoryPostProcessor {
+
+	private static final Logger logger = LoggerFactory.getLogger(PropertyNameValidator.class);
 
 	private static final ConfigurationPropertyName PREFIX = ConfigurationPropertyName.of("dlock");
 
@@ -69,9 +75,13 @@ public final class PropertyNameValidator implements BeanFactoryPostProcessor {
 		Environment environment = beanFactory.getBean(ConfigurableApplicationContext.ENVIRONMENT_BEAN_NAME,
 				Environment.class);
 		if (!EnabledProperty.isEnabled(environment)) {
-			throw new InvalidConfigurationPropertyValueException("dlock.enabled", "false",
-					"Ahead-of-time processing enabled dlock when the application was built."
-							+ " Remove this property or rebuild the application.");
+			if (AotDetector.useGeneratedArtifacts()) {
+				throw new InvalidConfigurationPropertyValueException("dlock.enabled", "false",
+						"Ahead-of-time processing enabled dlock when the application was built."
+								+ " Remove this property or rebuild the application.");
+			}
+			logger.warn("dlock stays enabled, because dlock.enabled became false only after the auto-configuration"
+					+ " was evaluated. To disable dlock, set the property in the application's own configuration");
 		}
 		List<String> unknown = new ArrayList<>();
 		for (ConfigurationPropertySource source : ConfigurationPropertySources.get(environment)) {
