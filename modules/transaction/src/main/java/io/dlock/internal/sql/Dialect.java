@@ -52,7 +52,7 @@ public interface Dialect {
 	 */
 	String baselineCondition();
 
-	/** Limits the time of a statement, unless that would affect later statements. */
+	/** Sets the query timeout, unless it would also apply to later statements. */
 	void setQueryTimeout(Statement statement, int seconds) throws SQLException;
 
 	/** Returns whether the server is known not to have started a transaction yet. */

@@ -36,8 +36,8 @@ final class MySqlDialect implements StoreDialect {
 
 	@Override
 	public String quote(String identifier) {
-		// The driver reports the quote of the sql_mode at the login, which may have
-		// changed since. Backticks work in every mode.
+		// The driver reports the quote character of the SQL mode that was in effect at
+		// login. Backticks work in every mode.
 		return "`" + identifier + "`";
 	}
 
@@ -78,7 +78,7 @@ final class MySqlDialect implements StoreDialect {
 
 	@Override
 	public @Nullable String findSchema(Connection connection, String table, int timeoutSeconds) throws SQLException {
-		// The driver's catalog misses a USE in the pool's initialization SQL.
+		// getCatalog() does not reflect a USE statement in the initialization SQL.
 		try (Statement statement = connection.createStatement();
 				ResultSet row = statement.executeQuery("SELECT DATABASE()")) {
 			return row.next() ? row.getString(1) : null;
@@ -90,11 +90,11 @@ final class MySqlDialect implements StoreDialect {
 		// The driver's cached auto-commit state can be wrong. The timeouts are for row
 		// locks (MySQL's minimum is 1 s) and for table locks. In safe update mode,
 		// MariaDB rejects the multi-table DELETE even though it uses the primary key.
-		// Other SQL modes change how statements are parsed and values are stored.
+		// Of the SQL mode, only strictness is kept: the rest can change the syntax.
 		connection.createStatement()
 			.execute("SET autocommit = 1, innodb_lock_wait_timeout = " + (isMariaDb(connection) ? 0 : 1)
-					+ ", lock_wait_timeout = 1, sql_safe_updates = 0,"
-					+ " sql_mode = 'STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION'");
+					+ ", lock_wait_timeout = 1, sql_safe_updates = 0," + " sql_mode = IF(@@sql_mode LIKE '%STRICT%',"
+					+ " 'NO_ENGINE_SUBSTITUTION,STRICT_TRANS_TABLES', 'NO_ENGINE_SUBSTITUTION')");
 		return " /* dlock " + instanceId.replaceAll("[^\\w.:-]", "") + " */";
 	}
 
@@ -260,7 +260,8 @@ final class MySqlDialect implements StoreDialect {
 		try (Statement statement = query.execute("SHOW INDEX FROM " + table + " WHERE Key_name = 'PRIMARY'", List.of());
 				ResultSet rows = statement.getResultSet()) {
 			while (rows.next()) {
-				oldKey.add(quote(rows.getString("Column_name")));
+				String prefix = rows.getString("Sub_part");
+				oldKey.add(quote(rows.getString("Column_name")) + ((prefix != null) ? "(" + prefix + ")" : ""));
 			}
 		}
 		if (oldKey.equals(List.of("`my_row_id`"))) {

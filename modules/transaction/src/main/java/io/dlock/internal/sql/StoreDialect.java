@@ -161,8 +161,8 @@ public interface StoreDialect extends Dialect {
 	 * How a table is stored.
 	 *
 	 * @param index the name of a unique index on {@code id} alone, if there is one
-	 * @param defect a problem that is specific to the database, and its repair. Its
-	 * format argument is the table
+	 * @param defect a problem that is specific to the database, and its repair, as a
+	 * format string whose argument is the table name
 	 */
 	record Structure(@Nullable String index, @Nullable String defect) {
 	}

@@ -55,7 +55,7 @@ final class LockTable implements AutoCloseable {
 
 	private final String name;
 
-	/** The name in SQL for an administrator, whose session may have another schema. */
+	/** The schema-qualified name, for the SQL in error messages. */
 	String qualifiedName;
 
 	final StoreDialect dialect;

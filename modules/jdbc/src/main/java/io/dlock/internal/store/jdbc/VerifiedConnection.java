@@ -21,8 +21,8 @@ record VerifiedConnection(LockTable table, SchemaVerifier.Tables tables, String 
 			throws SQLException {
 		SchemaVerifier.Tables tables = new SchemaVerifier(settings, table, validator).verify();
 		String server = table.serverIdentity();
-		table.pollDenied(); // A query for a missing table or for diagnostics may have
-							// failed.
+		// A query for a missing table or for diagnostics may have failed.
+		table.pollDenied();
 		return new VerifiedConnection(table, tables, server, JdbcFence.address(table.connection()));
 	}
 

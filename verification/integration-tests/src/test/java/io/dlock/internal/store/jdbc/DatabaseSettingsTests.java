@@ -258,6 +258,17 @@ class DatabaseSettingsTests {
 			});
 		}
 
+		/** Only a strict mode requires a value for the additional column. */
+		@Test
+		void storeKeepsLenientModeOfPool() {
+			SchemaScripts.run(new DriverManagerDataSource(this.server.url(), "dlock", ""));
+			this.server.execute("ALTER TABLE dlock_locks ADD note INT NOT NULL");
+			application(this.server.url(), "dlock")
+				.withPropertyValues("dlock.store=jdbc",
+						"spring.datasource.hikari.connection-init-sql=SET sql_mode = ''")
+				.run(this::assertCommitIsFenced);
+		}
+
 		private void assertCommitIsFenced(ApplicationContext context) throws SQLException {
 			try (Connection connection = this.server.connect(); Statement statement = connection.createStatement()) {
 				executeUnderLock(context, "SELECT 1");

@@ -533,10 +533,11 @@ class SchemaInitializationTests {
 			}
 		}
 
-		@Test
-		void commitDoesNotBlockOtherKeysAfterRepairOfSurrogateKey() throws SQLException {
-			this.server
-				.execute(SchemaScripts.CREATE_FENCE_TABLE.replaceAll(KEY, "row_id BIGINT AUTO_INCREMENT PRIMARY KEY"));
+		@ParameterizedTest
+		@ValueSource(strings = { "row_id BIGINT AUTO_INCREMENT PRIMARY KEY",
+				"note TEXT NOT NULL DEFAULT ('a'), PRIMARY KEY (id, note(9))" })
+		void commitDoesNotBlockOtherKeysAfterRepairOfPrimaryKey(String key) throws SQLException {
+			this.server.execute(SchemaScripts.CREATE_FENCE_TABLE.replaceAll(KEY, key));
 			assertRepairedFenceLocksOnlyItsRow();
 		}
 
