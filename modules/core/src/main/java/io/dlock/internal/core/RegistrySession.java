@@ -221,6 +221,11 @@ final class RegistrySession implements StoreListener {
 		this.outageTracker.disconnected(cause);
 	}
 
+	@Override
+	public void log(Runnable statement) {
+		this.events.log(statement);
+	}
+
 	// Lifecycle
 
 	/** See {@link DefaultLockRegistry#finishTerms}. */

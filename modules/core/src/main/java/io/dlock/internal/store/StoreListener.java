@@ -30,4 +30,9 @@ public interface StoreListener {
 	default void disconnected(Throwable cause) {
 	}
 
+	/** Runs a log statement, so that a blocked appender does not delay any renewal. */
+	default void log(Runnable statement) {
+		statement.run();
+	}
+
 }

@@ -190,6 +190,10 @@ final class RedisConnector {
 		return (this.failover != null) ? this.failover.recovery() : null;
 	}
 
+	StoreListener listener() {
+		return this.listener;
+	}
+
 	StoreTimer timer() {
 		return this.timer;
 	}

@@ -250,7 +250,7 @@ public class RedisLockStore implements LockStore {
 			connector.abandon("the server is a replica");
 		}
 		if (RedisErrors.isUnavailableCommand(translated)) {
-			this.rejectedCommands.onRejected(description(), RedisErrors.describe(translated));
+			this.rejectedCommands.onRejected(description(), RedisErrors.describe(translated), connector.listener());
 		}
 		if (RedisErrors.isTimeout(translated)) {
 			return new RedisCommandTimeoutException("no response within " + this.commandTimeout.toMillis() + " ms");

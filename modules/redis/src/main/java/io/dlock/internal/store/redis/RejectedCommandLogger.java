@@ -4,6 +4,7 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
+import io.dlock.internal.store.StoreListener;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -16,10 +17,10 @@ final class RejectedCommandLogger {
 
 	private static final Logger logger = LoggerFactory.getLogger(RejectedCommandLogger.class);
 
-	/** A reply is logged again, because up to Redis 7.0 it does not name the command. */
+	/** Redis 7.0 does not name the command, so the same reply may have a new cause. */
 	private static final long INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-	/** Replies that name a key can all be different. */
+	/** Limits the output if each reply names a different key. */
 	private static final int MAX_REPLIES_PER_INTERVAL = 3;
 
 	/** The replies that were logged in the current interval. Guarded by {@code this}. */
@@ -28,9 +29,10 @@ final class RejectedCommandLogger {
 	/** Guarded by {@code this}. */
 	private long intervalEndsAt = System.nanoTime();
 
-	void onRejected(String server, String reply) {
+	void onRejected(String server, String reply, StoreListener listener) {
 		if (markLogged(reply)) {
-			logger.warn("{} rejected a command that dlock requires, so locks and jobs can fail ({})", server, reply);
+			listener.log(() -> logger.warn("{} rejected a command that dlock requires, so locks and jobs can fail ({})",
+					server, reply));
 		}
 	}
 

@@ -110,9 +110,9 @@ if string.find(value, GRANT_ID .. ' ', 1, true) == 1 then
     if not has_newer_metadata(METADATA_NAME, ARGV[9]) then
       write_metadata(METADATA_NAME, token, ARGV[10], ARGV[11])
     elseif has_newer_metadata(METADATA_NAME, token - 1) and not has_newer_metadata(METADATA_NAME, token + 63) then
-      extend_metadata(ARGV[11]) -- the entry has one of this grant's tokens, so the earlier attempt has written it
+      extend_metadata(ARGV[11]) -- the entry has one of this grant's tokens, so the earlier attempt wrote it
     else
-      return {} -- the requester releases the lock, as it does after any attempt that has failed
+      return {} -- the requester releases the lock, as it does after any failed attempt
     end
   end
   redis.call('PEXPIRE', LOCK, TTL)

@@ -53,7 +53,7 @@ dequeue(GRANT_ID)
 if is_holder and RETAINS then
   -- No grant has the counter 0, so a delayed release or renewal cannot affect the retained lock.
   local retained_value = string.gsub(value, ':%d+ ', ':0 ')
-  local waiters = redis.call('ZRANGE', QUEUE, 0, -1) -- before the write, because a retry would not get this far
+  local waiters = redis.call('ZRANGE', QUEUE, 0, -1) -- read first, because a retry skips this branch
   redis.call('SET', LOCK, retained_value, 'PX', RETENTION)
   -- No notification is sent when a key expires, so the waiters must learn the new TTL now and poll when it ends.
   for _, id in ipairs(waiters) do

@@ -25,17 +25,21 @@ if holder_id ~= GRANT_ID then
 end
 
 dequeue(GRANT_ID) -- the first write, in case Redis is out of memory
+
+-- The mark precedes the metadata, in case a command fails: a job whose cancellation is recorded is not revoked again.
+local is_retained = string.find(GRANT_ID, ':0$')
+if not is_retained then
+  redis.call('SET', LOCK, GRANT_ID .. ' ' .. token .. ' revoked', 'KEEPTTL')
+end
 if METADATA_NAME then
   write_metadata(METADATA_NAME, ARGV[3], ARGV[4], ARGV[5])
 end
 
-local is_retained = string.find(GRANT_ID, ':0$')
 if is_retained then
   -- A retained lock has no running holder to wait for.
   redis.call('DEL', LOCK)
   hand_over()
 else
-  redis.call('SET', LOCK, GRANT_ID .. ' ' .. token .. ' revoked', 'KEEPTTL')
   local holders = is_group(value) and redis.call('ZRANGE', MEMBERS, 0, -1) or { GRANT_ID }
   for _, id in ipairs(holders) do
     notify(id)

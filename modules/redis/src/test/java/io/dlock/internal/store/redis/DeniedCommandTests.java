@@ -1,11 +1,16 @@
 package io.dlock.internal.store.redis;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
+import io.dlock.internal.core.DefaultLockRegistry;
+import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.LockStore;
+import io.dlock.internal.store.LockStore.Metadata;
 import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.StoreClient;
 import io.dlock.testing.RedisDocumentation;
@@ -26,6 +31,7 @@ import org.springframework.util.StringUtils;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.awaitility.Awaitility.await;
 
 /**
  * Tests for scripts that fail halfway because Redis rejects one of their commands, and
@@ -131,7 +137,34 @@ class DeniedCommandTests extends RedisTestSupport {
 		assertThat(this.client.describe(KEY).metadata()).containsEntry("state", (TOKEN + 63) + " cancelling");
 	}
 
+	@Test
+	void cancellationIsNotRecordedWithoutRevocation() {
+		this.client.acquire(KEY, 1, LONG_TTL);
+		setRule("-set");
+		Metadata cancellation = new Metadata("state", TOKEN, "cancelling", LONG_TTL);
+		assertThat(this.client.store().revoke(this.client.grant(KEY, 1), cancellation)).failsWithin(LONG_TTL);
+		assertThat(this.client.describe(KEY).metadata()).isEmpty();
+	}
+
 	// The warning
+
+	/** A blocked appender would stall the event loop, and with it every renewal. */
+	@Test
+	void warningIsNotLoggedOnEventLoop(CapturedOutput output) {
+		setRule("-zadd");
+		DefaultLockRegistry locks = new DefaultLockRegistry(
+				store(closeAfterTest(TestConnectionFactories.to(this.server, "limited", "secret", 0))),
+				new RegistrySettings("app", LONG_TTL, TEN_SECONDS), List.of());
+		locks.start();
+		try {
+			CompletableFuture<?> unused = locks.obtainSemaphore(KEY, 2).acquireAsync();
+			await().until(() -> output.getOut().contains(WARNING));
+			assertThat(output.getOut()).containsPattern("dlock-events.*" + WARNING);
+		}
+		finally {
+			locks.stop(Duration.ZERO, Duration.ZERO);
+		}
+	}
 
 	@Test
 	void deniedCommandIsLoggedOnceWithRemedy(CapturedOutput output) {
@@ -150,10 +183,9 @@ class DeniedCommandTests extends RedisTestSupport {
 						store(closeAfterTest(TestConnectionFactories.to(hardened))))) {
 			assertThatThrownBy(() -> Operation.CLAIM.script.accept(other)).hasMessageContaining("Unknown");
 		}
-		assertThat(output.getOut()).containsPattern("WARN .*" + WARNING + ".*Unknown.*enable the commands");
+		assertThat(output.getOut()).containsPattern("WARN .*" + WARNING + ".*Unknown.*allow the commands");
 	}
 
-	/** Recent versions of Redis name the key in their reply. */
 	@Test
 	void deniedKeysDoNotFloodLog(CapturedOutput output) {
 		this.server.cli("ACL", "SETUSER", "limited", "resetkeys", "~dlock:{app:*");

@@ -67,7 +67,7 @@ public final class RedisErrors {
 			Remedy.always("bad lua script", "set script_check_enable to 0 in the parameters of the managed service"),
 			Remedy.forSetup("unknown command .SENTINEL|cluster support disabled",
 					"the server is neither a sentinel nor a cluster node. Set dlock.host"),
-			Remedy.always(UNKNOWN, "enable the commands listed in the dlock documentation on the server"),
+			Remedy.always(UNKNOWN, "configure the server to allow the commands listed in the dlock documentation"),
 			Remedy.forSetup("not an SSL/TLS record|handshake timed out",
 					"the server does not use TLS on this port. Configure its TLS port, or set dlock.ssl.enabled to false"),
 			Remedy.always("certificate_required",
