@@ -258,8 +258,10 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	void checkStore(Store built) {
 		boolean isDefault = this.store == null && built != Store.MEMORY;
 		throwIf(this.store != built && !isDefault, "store", Objects.toString(this.store, "").toLowerCase(Locale.ROOT),
-				"The store must be the same as when the application was built (" + built.name().toLowerCase(Locale.ROOT)
-						+ "). To use another store, set this property at build time and rebuild the application.");
+				"The store must be the same as when auto-configuration was evaluated ("
+						+ built.name().toLowerCase(Locale.ROOT)
+						+ "). To use another store, set this property before auto-configuration is evaluated."
+						+ " With ahead-of-time processing, set it at build time and rebuild the application.");
 		// The store can be auto-detected, so this cannot be validated any earlier.
 		throwIf(built == Store.JDBC && !this.keyPrefix.equals("dlock:"), "key-prefix", this.keyPrefix,
 				"The key prefix applies only to the Redis store. To separate applications in a database, set dlock.jdbc.table-prefix instead.");
@@ -275,9 +277,10 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	 * placeholder that the application's own configurer has yet to resolve.
 	 */
 	static boolean hasAddress(Binder binder) {
-		return Stream.of("url", "host", "port", "sentinel.nodes", "cluster.nodes")
-			.flatMap((name) -> binder.bind("dlock." + name, Bindable.listOf(String.class)).orElse(List.of()).stream())
-			.anyMatch(StringUtils::hasText);
+		return Stream.of("dlock.url", "dlock.host", "dlock.port")
+			.anyMatch((name) -> StringUtils.hasText(binder.bind(name, String.class).orElse("")))
+				|| Stream.of("dlock.sentinel.nodes", "dlock.cluster.nodes")
+					.anyMatch((name) -> !binder.bind(name, Bindable.listOf(String.class)).orElse(List.of()).isEmpty());
 	}
 
 	/** Returns a description that omits credentials. */

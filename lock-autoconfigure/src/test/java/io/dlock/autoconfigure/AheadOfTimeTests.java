@@ -54,11 +54,12 @@ class AheadOfTimeTests {
 				"--dlock.store=memory");
 		assertThat(local.run("--dlock.store=memory")).containsAll(OUTPUT);
 		assertThat(local.run())
-			.anyMatch(
-					(line) -> line.startsWith("The store must be the same as when the application was built (memory)"))
+			.anyMatch((line) -> line
+				.startsWith("The store must be the same as when auto-configuration was evaluated (memory)"))
 			.doesNotContainAnyElementsOf(OUTPUT);
 		assertThat(application.run("--dlock.store=memory"))
-			.anyMatch((line) -> line.startsWith("The store must be the same as when the application was built (redis)"))
+			.anyMatch((line) -> line
+				.startsWith("The store must be the same as when auto-configuration was evaluated (redis)"))
 			.doesNotContainAnyElementsOf(OUTPUT);
 	}
 

@@ -37,7 +37,7 @@ class LatePropertyTests {
 		try (ConfigurableApplicationContext context = run("false", lateValue, Locks.class)) {
 			assertThat(context.getBeanNamesForType(LockRegistry.class)).isEmpty();
 		}
-		assertThat(output).contains("dlock is disabled", "later value has no effect", "on every instance: Job.run");
+		assertThat(output).contains("dlock is disabled", "later changes have no effect", "on every instance: Job.run");
 	}
 
 	@Test
@@ -45,7 +45,7 @@ class LatePropertyTests {
 		try (ConfigurableApplicationContext context = run("true", "false", Locks.class)) {
 			assertThat(context.getBean(LockRegistry.class).obtain("stock").tryCall(() -> true)).isPresent();
 		}
-		assertThat(output).contains("dlock stays enabled").doesNotContain("dlock is disabled");
+		assertThat(output).contains("dlock remains enabled").doesNotContain("dlock is disabled");
 	}
 
 	/** For example, a test slice omits dlock. */

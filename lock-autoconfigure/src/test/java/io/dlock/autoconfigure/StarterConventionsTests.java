@@ -298,6 +298,8 @@ class StarterConventionsTests {
 		assertThat(keepsBoot3Redis(Job.class, "dlock.sentinel.nodes[0]=${sentinel}", "dlock.ttl=${ttl}")).isFalse();
 		assertThat(keepsBoot3Redis(Job.class, "dlock.host=locks", "spring.cache.type=${cache}")).isFalse();
 		assertThat(keepsBoot3Redis(Job.class, "dlock.host=", "dlock.ttl=${ttl}")).isTrue();
+		// The name of an environment variable such as DLOCK_HOST_1.
+		assertThat(keepsBoot3Redis(Job.class, "dlock.host[1]=a", "dlock.cluster.nodes=a:1")).isFalse();
 	}
 
 	@Test

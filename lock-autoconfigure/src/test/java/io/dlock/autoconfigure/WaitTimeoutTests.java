@@ -2,20 +2,24 @@ package io.dlock.autoconfigure;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Properties;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.LockTimeoutException;
+import io.dlock.annotation.WithLock;
 import io.dlock.internal.core.InstanceStatus.AwaitedLock;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.testing.ThreadPerTask;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.context.support.PropertySourcesPlaceholderConfigurer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -63,8 +67,35 @@ class WaitTimeoutTests {
 		});
 	}
 
+	@Test
+	void annotationUsesPlaceholderConfigurerOfApplication() {
+		Properties own = new Properties();
+		own.setProperty("legacy.timeout", "10ms");
+		PropertySourcesPlaceholderConfigurer configurer = new PropertySourcesPlaceholderConfigurer();
+		configurer.setProperties(own);
+		this.runner.withPropertyValues("dlock.wait-timeout=${legacy.timeout}")
+			.withBean(PropertySourcesPlaceholderConfigurer.class, () -> configurer)
+			.withBean(Stock.class)
+			.run((context) -> {
+				try (Lease holder = context.getBean(LockRegistry.class).obtain("a").acquire()) {
+					assertThat(start(context.getBean(Stock.class)::update).get(0)).failsWithin(TIMEOUT)
+						.withThrowableThat()
+						.withCauseInstanceOf(LockTimeoutException.class)
+						.withMessageContaining("PT0.01S");
+				}
+			});
+	}
+
 	private static List<CompletableFuture<Void>> start(Runnable... calls) {
 		return Stream.of(calls).map((call) -> CompletableFuture.runAsync(call, ThreadPerTask.EXECUTOR)).toList();
+	}
+
+	static class Stock {
+
+		@WithLock("a")
+		void update() {
+		}
+
 	}
 
 }

@@ -13,6 +13,7 @@ import org.slf4j.LoggerFactory;
 import org.springframework.aot.AotDetector;
 import org.springframework.boot.autoconfigure.condition.ConditionEvaluationReport;
 import org.springframework.boot.autoconfigure.condition.ConditionEvaluationReport.ConditionAndOutcomes;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.event.ContextRefreshedEvent;
@@ -42,8 +43,7 @@ class DisabledLocksWarning implements ApplicationListener<ContextRefreshedEvent>
 			return;
 		}
 		this.warned = true;
-		StringBuilder message = new StringBuilder("dlock is disabled, because dlock.enabled was false when the"
-				+ " auto-configuration was evaluated. A later value has no effect");
+		StringBuilder message = new StringBuilder("dlock is disabled (" + reason(context) + ")");
 		if (!unprotected.isEmpty()) {
 			message.append(". These methods run without a lock, on every instance: ")
 				.append(String.join(", ", unprotected));
@@ -61,8 +61,15 @@ class DisabledLocksWarning implements ApplicationListener<ContextRefreshedEvent>
 		return mayBeDisabled && !context.containsBean("dlockRegistrySettings");
 	}
 
+	private static String reason(ConfigurableApplicationContext context) {
+		String current = Binder.get(context.getEnvironment()).bind("dlock.enabled", String.class).orElse("");
+		return current.equalsIgnoreCase("false") ? "dlock.enabled=false"
+				: "dlock.enabled was false when auto-configuration was evaluated, and later changes have no effect";
+	}
+
 	/**
-	 * A configuration server may have changed the property since the condition read it.
+	 * Returns whether the auto-configuration was skipped. A configuration server may have
+	 * changed the property since then.
 	 */
 	private static boolean wasSkipped(ConfigurableApplicationContext context) {
 		ConditionAndOutcomes outcomes = ConditionEvaluationReport.get(context.getBeanFactory())

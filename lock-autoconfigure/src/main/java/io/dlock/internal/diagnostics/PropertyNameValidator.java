@@ -80,8 +80,8 @@ public final class PropertyNameValidator implements BeanFactoryPostProcessor {
 						"Ahead-of-time processing enabled dlock when the application was built."
 								+ " Remove this property or rebuild the application.");
 			}
-			logger.warn("dlock stays enabled, because dlock.enabled became false only after the auto-configuration"
-					+ " was evaluated. To disable dlock, set the property in the application's own configuration");
+			logger.warn("dlock remains enabled because dlock.enabled was set to false after auto-configuration"
+					+ " was evaluated. To disable dlock, set it in application.yml or as an environment variable");
 		}
 		List<String> unknown = new ArrayList<>();
 		for (ConfigurationPropertySource source : ConfigurationPropertySources.get(environment)) {

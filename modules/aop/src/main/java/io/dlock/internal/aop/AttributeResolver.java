@@ -21,8 +21,12 @@ import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.bind.BindResult;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.bind.PropertySourcesPlaceholdersResolver;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.support.PropertySourcesPlaceholderConfigurer;
 import org.springframework.core.env.Environment;
+import org.springframework.core.env.PropertySources;
 import org.springframework.expression.ParseException;
 import org.springframework.format.datetime.standard.DurationFormatterUtils;
 import org.springframework.util.Assert;
@@ -140,8 +144,21 @@ public final class AttributeResolver {
 		if (declared != null) {
 			return declared;
 		}
-		BindResult<Duration> configured = Binder.get(this.environment).bind("dlock.wait-timeout", Duration.class);
+		BindResult<Duration> configured = binder().bind("dlock.wait-timeout", Duration.class);
 		return configured.isBound() ? configured.get() : RegistrySettings.DEFAULT_WAIT_TIMEOUT;
+	}
+
+	/**
+	 * Returns a binder for the same sources that Spring Boot binds to configuration
+	 * properties, whose beans must not be created during post-processing.
+	 */
+	private Binder binder() {
+		var configurers = this.beanFactory.getBeansOfType(PropertySourcesPlaceholderConfigurer.class, false, false);
+		if (configurers.size() != 1) {
+			return Binder.get(this.environment);
+		}
+		PropertySources sources = configurers.values().iterator().next().getAppliedPropertySources();
+		return new Binder(ConfigurationPropertySources.from(sources), new PropertySourcesPlaceholdersResolver(sources));
 	}
 
 	public @Nullable Duration parseOptionalDuration(String attribute, String value) {
