@@ -26,7 +26,13 @@ end
 
 dequeue(GRANT_ID) -- the first write, in case Redis is out of memory
 
--- The mark precedes the metadata, in case a command fails: a job whose cancellation is recorded is not revoked again.
+-- A denied command must not separate the revocation from its metadata. A job that is only revoked would be retried, so
+-- HSET is first tested with a write that has no effect. A job that is only recorded as cancelled could not be cancelled
+-- again, so the revocation precedes the actual write.
+local stored = METADATA_NAME and redis.call('HGET', METADATA, METADATA_NAME)
+if stored then
+  redis.call('HSET', METADATA, METADATA_NAME, stored)
+end
 local is_retained = string.find(GRANT_ID, ':0$')
 if not is_retained then
   redis.call('SET', LOCK, GRANT_ID .. ' ' .. token .. ' revoked', 'KEEPTTL')

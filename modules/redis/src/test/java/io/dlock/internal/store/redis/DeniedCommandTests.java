@@ -138,12 +138,21 @@ class DeniedCommandTests extends RedisTestSupport {
 	}
 
 	@Test
-	void cancellationIsNotRecordedWithoutRevocation() {
-		this.client.acquire(KEY, 1, LONG_TTL);
-		setRule("-set");
-		Metadata cancellation = new Metadata("state", TOKEN, "cancelling", LONG_TTL);
-		assertThat(this.client.store().revoke(this.client.grant(KEY, 1), cancellation)).failsWithin(LONG_TTL);
-		assertThat(this.client.describe(KEY).metadata()).isEmpty();
+	void revocationAndItsMetadataAreWrittenTogetherOrNotAtAll() throws IOException {
+		Metadata cancellation = new Metadata("state", TOKEN + 63, "cancelling", LONG_TTL);
+		for (String command : documentedCommands()) {
+			prepare(Operation.CLAIM);
+			Operation.CLAIM.script.accept(this.client);
+			setRule("-" + command);
+			this.client.store()
+				.revoke(this.client.grant(KEY, 1), cancellation)
+				.exceptionally((ex) -> false)
+				.toCompletableFuture()
+				.join();
+			setRule("+" + command);
+			assertThat(this.server.cli("GET", LOCK).endsWith("revoked")).as("without %s", command)
+				.isEqualTo(this.server.cli("HGET", METADATA, "state").endsWith("cancelling"));
+		}
 	}
 
 	// The warning
