@@ -90,11 +90,14 @@ final class MySqlDialect implements StoreDialect {
 		// The driver's cached auto-commit state can be wrong. The timeouts are for row
 		// locks (MySQL's minimum is 1 s) and for table locks. In safe update mode,
 		// MariaDB rejects the multi-table DELETE even though it uses the primary key.
-		// Of the SQL mode, only strictness is kept: the rest can change the syntax.
+		// Only strict mode is preserved, because others change how statements are parsed.
+		// MySQL rejects the name of a mode in a character set such as UTF-16.
 		connection.createStatement()
-			.execute("SET autocommit = 1, innodb_lock_wait_timeout = " + (isMariaDb(connection) ? 0 : 1)
-					+ ", lock_wait_timeout = 1, sql_safe_updates = 0," + " sql_mode = IF(@@sql_mode LIKE '%STRICT%',"
-					+ " 'NO_ENGINE_SUBSTITUTION,STRICT_TRANS_TABLES', 'NO_ENGINE_SUBSTITUTION')");
+			.execute("""
+					SET autocommit = 1, innodb_lock_wait_timeout = %s, lock_wait_timeout = 1, sql_safe_updates = 0,
+					sql_mode = IF(@@sql_mode LIKE '%%STRICT%%',
+					_ascii'NO_ENGINE_SUBSTITUTION,STRICT_TRANS_TABLES', _ascii'NO_ENGINE_SUBSTITUTION')"""
+				.formatted(isMariaDb(connection) ? 0 : 1));
 		return " /* dlock " + instanceId.replaceAll("[^\\w.:-]", "") + " */";
 	}
 
