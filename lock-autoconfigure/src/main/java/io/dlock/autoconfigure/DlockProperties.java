@@ -258,9 +258,9 @@ public record DlockProperties(@Nullable Store store, @Nullable String url, @Null
 	void checkStore(Store built) {
 		boolean isDefault = this.store == null && built != Store.MEMORY;
 		throwIf(this.store != built && !isDefault, "store", Objects.toString(this.store, "").toLowerCase(Locale.ROOT),
-				"The store must be the same as when auto-configuration was evaluated ("
+				"The store cannot be changed after auto-configuration has selected it ("
 						+ built.name().toLowerCase(Locale.ROOT)
-						+ "). To use another store, set this property before auto-configuration is evaluated."
+						+ "). To use another store, set this property in application.yml or as an environment variable."
 						+ " With ahead-of-time processing, set it at build time and rebuild the application.");
 		// The store can be auto-detected, so this cannot be validated any earlier.
 		throwIf(built == Store.JDBC && !this.keyPrefix.equals("dlock:"), "key-prefix", this.keyPrefix,

@@ -55,11 +55,11 @@ class AheadOfTimeTests {
 		assertThat(local.run("--dlock.store=memory")).containsAll(OUTPUT);
 		assertThat(local.run())
 			.anyMatch((line) -> line
-				.startsWith("The store must be the same as when auto-configuration was evaluated (memory)"))
+				.startsWith("The store cannot be changed after auto-configuration has selected it (memory)"))
 			.doesNotContainAnyElementsOf(OUTPUT);
 		assertThat(application.run("--dlock.store=memory"))
 			.anyMatch((line) -> line
-				.startsWith("The store must be the same as when auto-configuration was evaluated (redis)"))
+				.startsWith("The store cannot be changed after auto-configuration has selected it (redis)"))
 			.doesNotContainAnyElementsOf(OUTPUT);
 	}
 

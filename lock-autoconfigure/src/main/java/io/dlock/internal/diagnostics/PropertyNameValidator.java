@@ -81,7 +81,7 @@ public final class PropertyNameValidator implements BeanFactoryPostProcessor {
 								+ " Remove this property or rebuild the application.");
 			}
 			logger.warn("dlock remains enabled because dlock.enabled was set to false after auto-configuration"
-					+ " was evaluated. To disable dlock, set it in application.yml or as an environment variable");
+					+ " was evaluated. To disable dlock, set the property in application.yml or as an environment variable");
 		}
 		List<String> unknown = new ArrayList<>();
 		for (ConfigurationPropertySource source : ConfigurationPropertySources.get(environment)) {

@@ -149,8 +149,9 @@ public final class AttributeResolver {
 	}
 
 	/**
-	 * Returns a binder for the same sources that Spring Boot binds to configuration
-	 * properties, whose beans must not be created during post-processing.
+	 * Returns a binder that uses the same property sources as
+	 * {@code @ConfigurationProperties}. The properties bean cannot be used during
+	 * post-processing.
 	 */
 	private Binder binder() {
 		var configurers = this.beanFactory.getBeansOfType(PropertySourcesPlaceholderConfigurer.class, false, false);

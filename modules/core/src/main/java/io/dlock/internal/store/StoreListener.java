@@ -30,7 +30,10 @@ public interface StoreListener {
 	default void disconnected(Throwable cause) {
 	}
 
-	/** Runs a log statement, so that a blocked appender does not delay any renewal. */
+	/**
+	 * Runs a log statement. The engine uses another thread, because a blocked appender
+	 * must not delay renewals.
+	 */
 	default void log(Runnable statement) {
 		statement.run();
 	}
