@@ -95,7 +95,7 @@ final class MySqlDialect implements StoreDialect {
 		connection.createStatement()
 			.execute("""
 					SET autocommit = 1, innodb_lock_wait_timeout = %s, lock_wait_timeout = 1, sql_safe_updates = 0,
-					sql_mode = IF(@@sql_mode LIKE '%%STRICT%%',
+					sql_mode = IF(INSTR(@@sql_mode, _ascii'STRICT') > 0,
 					_ascii'NO_ENGINE_SUBSTITUTION,STRICT_TRANS_TABLES', _ascii'NO_ENGINE_SUBSTITUTION')"""
 				.formatted(isMariaDb(connection) ? 0 : 1));
 		return " /* dlock " + instanceId.replaceAll("[^\\w.:-]", "") + " */";
