@@ -56,6 +56,9 @@ public final class AttributeResolver {
 
 	private final AtomicBoolean missingApplicationNameLogged = new AtomicBoolean();
 
+	/** Created on first use, because that scans all beans. A race is harmless. */
+	private volatile @Nullable Binder binder;
+
 	public AttributeResolver(ConfigurableListableBeanFactory beanFactory) {
 		this.beanFactory = beanFactory;
 		this.environment = beanFactory.getBean(ConfigurableApplicationContext.ENVIRONMENT_BEAN_NAME, Environment.class);
@@ -144,16 +147,21 @@ public final class AttributeResolver {
 		if (declared != null) {
 			return declared;
 		}
-		BindResult<Duration> configured = binder().bind("dlock.wait-timeout", Duration.class);
+		Binder binder = this.binder;
+		if (binder == null) {
+			binder = createBinder();
+			this.binder = binder;
+		}
+		BindResult<Duration> configured = binder.bind("dlock.wait-timeout", Duration.class);
 		return configured.isBound() ? configured.get() : RegistrySettings.DEFAULT_WAIT_TIMEOUT;
 	}
 
 	/**
-	 * Returns a binder that uses the same property sources as
+	 * Creates a binder that uses the same property sources as
 	 * {@code @ConfigurationProperties}. The properties bean cannot be used during
 	 * post-processing.
 	 */
-	private Binder binder() {
+	private Binder createBinder() {
 		var configurers = this.beanFactory.getBeansOfType(PropertySourcesPlaceholderConfigurer.class, false, false);
 		if (configurers.size() != 1) {
 			return Binder.get(this.environment);
