@@ -10,6 +10,7 @@ import io.dlock.internal.diagnostics.RedisAddressBeans;
 import io.dlock.internal.store.redis.client.ConnectionFactories;
 import io.dlock.internal.store.redis.client.DedicatedConnectionFactory;
 import io.dlock.internal.store.redis.client.HandshakeTimeoutCustomizer;
+import io.dlock.internal.store.redis.client.NonBlockingResolverGroup;
 import io.dlock.internal.store.redis.client.RotatingCredentials;
 import io.dlock.internal.store.redis.client.RotatingCredentials.Settings;
 import io.lettuce.core.ClientOptions;
@@ -22,8 +23,11 @@ import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
 import io.lettuce.core.protocol.ProtocolVersion;
 import io.lettuce.core.resource.ClientResources;
+import io.lettuce.core.resource.DefaultClientResources;
 import io.lettuce.core.resource.Delay;
 import io.lettuce.core.tracing.Tracing;
+import io.netty.resolver.AddressResolverGroup;
+import io.netty.resolver.DefaultAddressResolverGroup;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -88,17 +92,22 @@ class RedisConnectionConfiguration {
 			.tracing(Tracing.disabled())
 			.reconnectDelay(Delay.constant(Duration.ofMillis(200)))
 			.nettyCustomizer(new HandshakeTimeoutCustomizer());
+		AddressResolverGroup<?> resolvers = DefaultClientResources.DEFAULT_ADDRESS_RESOLVER_GROUP;
 		LettuceConnectionFactory application = hasAddress(properties, details) ? null
 				: ConnectionFactories.asLettuce(factories.getIfUnique());
-		if (application != null) {
-			ClientResources inherited = application.getClientResources();
-			if (inherited != null) {
-				builder.addressResolverGroup(inherited.addressResolverGroup())
-					.socketAddressResolver(inherited.socketAddressResolver())
-					.nettyCustomizer(new HandshakeTimeoutCustomizer(inherited.nettyCustomizer()));
+		ClientResources inherited = (application != null) ? application.getClientResources() : null;
+		if (inherited != null) {
+			builder.nettyCustomizer(new HandshakeTimeoutCustomizer(inherited.nettyCustomizer()));
+			if (NonBlockingResolverGroup.isJdkResolver(inherited.socketAddressResolver())) {
+				resolvers = DefaultAddressResolverGroup.INSTANCE;
+			}
+			else {
+				resolvers = inherited.addressResolverGroup();
+				builder.socketAddressResolver(inherited.socketAddressResolver());
 			}
 		}
-		return builder.build();
+		return builder.addressResolverGroup(new NonBlockingResolverGroup(resolvers, properties.connectTimeout()))
+			.build();
 	}
 
 	private static boolean hasAddress(DlockProperties properties, ObjectProvider<DlockRedisConnectionDetails> details) {

@@ -2,11 +2,13 @@ package io.dlock.autoconfigure;
 
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 import io.dlock.LockRegistry;
 import io.dlock.internal.store.redis.client.HandshakeTimeoutCustomizer;
+import io.dlock.testing.RedisServer;
 import io.lettuce.core.resource.ClientResources;
 import io.netty.resolver.AddressResolver;
 import io.netty.resolver.AddressResolverGroup;
@@ -15,12 +17,19 @@ import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.Future;
 import io.netty.util.concurrent.Promise;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.assertj.AssertableApplicationContext;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.context.runner.ContextConsumer;
+import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatException;
 import static org.awaitility.Awaitility.await;
 
@@ -38,7 +47,7 @@ class SlowDnsTests {
 		new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class))
 			.withBean(RedisConnectionConfiguration.CLIENT_RESOURCES, ClientResources.class,
 					() -> ClientResources.builder()
-						.addressResolverGroup(new SlowResolverGroup())
+						.addressResolverGroup(new SlowResolverGroup(Duration.ofSeconds(1)))
 						.nettyCustomizer(new HandshakeTimeoutCustomizer())
 						.build(),
 					(definition) -> definition.setDestroyMethodName("shutdown"))
@@ -48,7 +57,50 @@ class SlowDnsTests {
 						.withMessageContainingAll("DNS lookup", "dlock.connect-timeout")));
 	}
 
+	/** No other resolver knows the name, so only the application's can be that slow. */
+	@Test
+	void timeoutEndsLookupOfInheritedResolver() {
+		runWithInheritedResolver(Duration.ofHours(1), 1,
+				(context) -> await().untilAsserted(
+						() -> assertThatException().isThrownBy(() -> context.getBean(LockRegistry.class).holder("a"))
+							.withMessageContainingAll("redis.test", "DNS lookup", "dlock.connect-timeout")));
+	}
+
+	@Test
+	void inheritedResolverSuppliesAddress() {
+		try (RedisServer server = RedisServer.start()) {
+			runWithInheritedResolver(Duration.ofMillis(50), server.port(),
+					(context) -> context.getBean(LockRegistry.class)
+						.obtain("orders")
+						.run(() -> assertThat(server.hasLock("orders")).isTrue()));
+		}
+	}
+
+	private static void runWithInheritedResolver(Duration delay, int port,
+			ContextConsumer<AssertableApplicationContext> test) {
+		ClientResources resources = ClientResources.builder()
+			.addressResolverGroup(new SlowResolverGroup(delay))
+			.build();
+		try {
+			new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class))
+				.withBean(LettuceConnectionFactory.class,
+						() -> new LettuceConnectionFactory(new RedisStandaloneConfiguration("redis.test", port),
+								LettuceClientConfiguration.builder().clientResources(resources).build()))
+				.withPropertyValues("dlock.store=redis")
+				.run(test);
+		}
+		finally {
+			resources.shutdown().syncUninterruptibly();
+		}
+	}
+
 	private static final class SlowResolverGroup extends AddressResolverGroup<InetSocketAddress> {
+
+		private final Duration delay;
+
+		SlowResolverGroup(Duration delay) {
+			this.delay = delay;
+		}
 
 		@Override
 		protected AddressResolver<InetSocketAddress> newResolver(EventExecutor executor) {
@@ -56,8 +108,8 @@ class SlowDnsTests {
 
 				@Override
 				protected void doResolve(String host, Promise<InetAddress> result) {
-					Future<?> unused = executor.schedule(() -> result.trySuccess(InetAddress.getLoopbackAddress()), 1,
-							TimeUnit.SECONDS);
+					Future<?> unused = executor.schedule(() -> result.trySuccess(InetAddress.getLoopbackAddress()),
+							SlowResolverGroup.this.delay.toMillis(), TimeUnit.MILLISECONDS);
 				}
 
 				@Override

@@ -16,6 +16,8 @@ class RedisRuntimeHints implements RuntimeHintsRegistrar {
 		hints.reflection().registerType(TypeReference.of(factory), (type) -> type.withField("configuration"));
 		String client = "io.lettuce.core.AbstractRedisClient";
 		hints.reflection().registerType(TypeReference.of(client), (type) -> type.withField("channels"));
+		String resolver = "io.lettuce.core.resource.SocketAddressResolver";
+		hints.reflection().registerType(TypeReference.of(resolver), (type) -> type.withField("dnsResolver"));
 	}
 
 }
