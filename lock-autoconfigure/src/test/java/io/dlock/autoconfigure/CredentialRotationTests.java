@@ -173,7 +173,8 @@ class CredentialRotationTests {
 			server.cli("CLIENT", "KILL", "USER", "app");
 			assertReconnects(application, server);
 		}
-		assertThat(output.getOut()).containsOnlyOnce("address has changed to Redis at " + other.address());
+		await().untilAsserted(() -> assertThat(output.getOut())
+			.containsOnlyOnce("address has changed to Redis at " + other.address()));
 	}
 
 	@Test
@@ -186,7 +187,8 @@ class CredentialRotationTests {
 		vault.set(CompletableFuture.failedFuture(new IllegalStateException("sealed")));
 		server.cli("CLIENT", "KILL", "USER", "app");
 		assertReconnects(application, server);
-		assertThat(output.getOut()).containsOnlyOnce("Failed to read the current Redis credentials");
+		await().untilAsserted(
+				() -> assertThat(output.getOut()).containsOnlyOnce("Failed to read the current Redis credentials"));
 		vault.set(new CompletableFuture<>());
 		server.cli("CLIENT", "KILL", "USER", "app");
 		assertReconnects(application, server);

@@ -58,6 +58,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.Logger;
 
 import org.springframework.aot.hint.RuntimeHintsRegistrar;
 import org.springframework.beans.factory.BeanFactory;
@@ -507,6 +508,20 @@ class ArchitectureTests {
 			.should()
 			.callMethod(InetAddress.class, "getLocalHost")
 			.check(this.classes);
+	}
+
+	/**
+	 * Renewals and reconnects depend on the threads of a store, so its log statements are
+	 * lambdas for {@code StoreListener.log}. The exceptions report internal errors.
+	 */
+	@Test
+	void storesDoNotLogDirectly() {
+		assertThat(this.classes.stream()
+			.filter(resideInAnyPackage("io.dlock.internal.store..", "io.dlock.internal.sql"))
+			.flatMap((type) -> type.getAccessesFromSelf().stream())
+			.filter((access) -> access.getTargetOwner().isEquivalentTo(Logger.class) && !access.isDeclaredInLambda())
+			.map((access) -> access.getOriginOwner().getSimpleName()))
+			.containsOnly("LockFreeScheduler", "UnsentCommandDiscarder");
 	}
 
 	@Test

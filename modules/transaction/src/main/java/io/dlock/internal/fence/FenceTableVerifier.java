@@ -103,8 +103,8 @@ public final class FenceTableVerifier {
 
 	private void validate(Connection connection) throws SQLException {
 		try {
-			new TableValidator().validate(connection, (sql, parameters) -> execute(connection, sql, parameters),
-					Table.FENCE, this.table);
+			new TableValidator(Runnable::run).validate(connection,
+					(sql, parameters) -> execute(connection, sql, parameters), Table.FENCE, this.table);
 		}
 		catch (SQLException ex) {
 			if (SqlErrors.isUnsafeTable(ex)) {

@@ -9,6 +9,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 
 import io.dlock.internal.sql.SqlErrors;
+import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.StoreTimer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -32,6 +33,8 @@ final class ConnectionRefresher {
 	private static final Duration MAX_RETRY_DELAY = Duration.ofSeconds(30);
 
 	private final JdbcStoreSettings settings;
+
+	private final StoreListener listener;
 
 	private final Callable<VerifiedConnection> connector;
 
@@ -62,9 +65,10 @@ final class ConnectionRefresher {
 	 * @param connector opens and verifies a connection, within a timeout
 	 * @param onReady called when {@link #poll()} has a result
 	 */
-	ConnectionRefresher(JdbcStoreSettings settings, VerifiedConnection current, Callable<VerifiedConnection> connector,
-			Runnable onReady) {
+	ConnectionRefresher(JdbcStoreSettings settings, StoreListener listener, VerifiedConnection current,
+			Callable<VerifiedConnection> connector, Runnable onReady) {
 		this.settings = settings;
+		this.listener = listener;
 		this.connector = connector;
 		this.onReady = onReady;
 		this.connectionSettings = current.table().connectionSettings;
@@ -147,7 +151,8 @@ final class ConnectionRefresher {
 		this.onReady.run();
 		if (!this.retryDelay.isZero()) {
 			this.retryDelay = Duration.ZERO;
-			logger.info("Opened a new database connection for locks after earlier attempts had failed");
+			this.listener
+				.log(() -> logger.info("Opened a new database connection for locks after earlier attempts had failed"));
 		}
 	}
 
@@ -156,8 +161,9 @@ final class ConnectionRefresher {
 			this.foundUnsafeTable.set(true);
 		}
 		if (this.retryDelay.isZero() && !this.closed) {
-			logger.warn("Failed to open a new database connection for locks ({}). Keeping the current one and retrying",
-					(cause instanceof SQLException) ? cause.getMessage() : cause.toString());
+			this.listener.log(() -> logger.warn(
+					"Failed to open a new database connection for locks ({}). Keeping the current one and retrying",
+					(cause instanceof SQLException) ? cause.getMessage() : cause.toString()));
 		}
 		Duration doubled = this.retryDelay.isZero() ? POLL_INTERVAL : this.retryDelay.multipliedBy(2);
 		this.retryDelay = (doubled.compareTo(MAX_RETRY_DELAY) < 0) ? doubled : MAX_RETRY_DELAY;

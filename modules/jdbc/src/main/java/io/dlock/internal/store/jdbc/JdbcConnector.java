@@ -12,6 +12,7 @@ import java.util.function.BooleanSupplier;
 import io.dlock.internal.sql.SqlErrors;
 import io.dlock.internal.sql.TableValidator;
 import io.dlock.internal.store.Blocking;
+import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.StoreTimer;
 
 /**
@@ -43,11 +44,13 @@ final class JdbcConnector {
 
 	private final String instanceId;
 
+	private final StoreListener listener;
+
 	private final BooleanSupplier closed;
 
 	private final AtomicInteger pendingLogins = new AtomicInteger();
 
-	private final TableValidator validator = new TableValidator();
+	private final TableValidator validator;
 
 	/** Shared by all calls of {@link #connect()}. */
 	private final LoginSeries sessionLogins = new LoginSeries();
@@ -62,10 +65,12 @@ final class JdbcConnector {
 	 * Creates a connector.
 	 * @param closed ends every wait once it is true and the waiting thread is unparked
 	 */
-	JdbcConnector(JdbcStoreSettings settings, String instanceId, BooleanSupplier closed) {
+	JdbcConnector(JdbcStoreSettings settings, String instanceId, StoreListener listener, BooleanSupplier closed) {
 		this.settings = settings;
 		this.instanceId = instanceId;
+		this.listener = listener;
 		this.closed = closed;
+		this.validator = new TableValidator(listener::log);
 	}
 
 	/**
@@ -193,7 +198,7 @@ final class JdbcConnector {
 		try {
 			// The URL or the pool's initialization SQL may have disabled auto-commit.
 			connection.setAutoCommit(true);
-			LockTable table = new LockTable(connection, this.settings.table(), this.instanceId);
+			LockTable table = new LockTable(connection, this.settings.table(), this.instanceId, this.listener);
 			table.connectionSettings = connectionSettings;
 			connection.setNetworkTimeout(Runnable::run, (int) this.settings.timeout().toMillis());
 			return table;

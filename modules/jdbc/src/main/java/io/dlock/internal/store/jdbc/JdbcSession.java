@@ -99,9 +99,9 @@ final class JdbcSession implements JdbcFence.Store {
 				listener.changed(member);
 			}
 		});
-		this.connector = new JdbcConnector(settings, instanceId, () -> this.closed);
+		this.connector = new JdbcConnector(settings, instanceId, listener, () -> this.closed);
 		this.fenceReads = new FenceReadQueue(settings.fenceTable());
-		this.cleaner = new TableCleaner(settings);
+		this.cleaner = new TableCleaner(settings, listener);
 	}
 
 	void open() {
@@ -208,7 +208,7 @@ final class JdbcSession implements JdbcFence.Store {
 	/** Executes commands for as long as a connection or its replacements work. */
 	private void connectAndServe() throws SQLException {
 		VerifiedConnection current = this.connector.connect();
-		ConnectionRefresher refresher = new ConnectionRefresher(this.settings, current,
+		ConnectionRefresher refresher = new ConnectionRefresher(this.settings, this.listener, current,
 				this.connector::connectReplacement, () -> LockSupport.unpark(this.thread));
 		try {
 			activate(current);
@@ -244,11 +244,12 @@ final class JdbcSession implements JdbcFence.Store {
 		this.activated = connection;
 		this.address = connection.address();
 		SchemaVerifier.Tables tables = connection.tables();
-		logger.info("Storing locks in database table {}", tables.locks());
+		this.listener.log(() -> logger.info("Storing locks in database table {}", tables.locks()));
 		if (previous != null && !connection.hasSameTableAs(previous)) {
-			logger.warn("The new database connection leads to another server or lock table, or the server has"
-					+ " restarted. If the previous lock table is still writable, a lock can have two holders until"
-					+ " all instances have reconnected. In that case, make that table read-only or stop its server");
+			this.listener.log(() -> logger
+				.warn("The new database connection leads to another server or lock table, or the server has"
+						+ " restarted. If the previous lock table is still writable, a lock can have two holders until"
+						+ " all instances have reconnected. In that case, make that table read-only or stop its server"));
 		}
 		if (previous == null || !tables.fence().equals(previous.tables().fence())) {
 			this.fence = new JdbcFence(tables.fence(), this);

@@ -26,6 +26,7 @@ import io.dlock.internal.sql.StoreDialect.StatementOption;
 import io.dlock.internal.store.CorruptLockDataException;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.SerializedLock;
+import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.StoredLock;
 import io.dlock.internal.store.jdbc.LockRow.Change;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +55,8 @@ final class LockTable implements AutoCloseable {
 	private final Connection connection;
 
 	private final String name;
+
+	private final StoreListener listener;
 
 	/** The schema-qualified name, for the SQL in error messages. */
 	String qualifiedName;
@@ -87,7 +90,7 @@ final class LockTable implements AutoCloseable {
 	 * Creates a lock table that takes ownership of the connection.
 	 * @param instanceId labels the session, for example in {@code pg_stat_activity}
 	 */
-	LockTable(Connection connection, String name, String instanceId) throws SQLException {
+	LockTable(Connection connection, String name, String instanceId, StoreListener listener) throws SQLException {
 		if (!(Dialect.of(connection) instanceof StoreDialect storeDialect)) {
 			throw new IllegalStateException(
 					"Unsupported database '%s'. Locks can be stored in PostgreSQL, MySQL, MariaDB, H2 or Redis"
@@ -96,6 +99,7 @@ final class LockTable implements AutoCloseable {
 		this.dialect = storeDialect;
 		this.connection = connection;
 		this.name = name;
+		this.listener = listener;
 		this.qualifiedName = name;
 		this.statementComment = this.dialect.initializeSession(instanceId, connection);
 		this.select = this.dialect.selectWithClock(name,
@@ -432,11 +436,12 @@ final class LockTable implements AutoCloseable {
 	/**
 	 * Diagnostic queries are optional, because hardening scripts revoke access to them.
 	 */
-	private static void rethrowUnlessDenied(SQLException ex) throws SQLException {
+	private void rethrowUnlessDenied(SQLException ex) throws SQLException {
 		if (!SqlErrors.isAccessDenied(ex)) {
 			throw ex;
 		}
-		logger.debug("Skipped a diagnostic query that the database denied: {}", ex.getMessage());
+		this.listener
+			.log(() -> logger.debug("Skipped a diagnostic query that the database denied: {}", ex.getMessage()));
 	}
 
 	/**

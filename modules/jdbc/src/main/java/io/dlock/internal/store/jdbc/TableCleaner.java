@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
+import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.jdbc.LockTable.Range;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,6 +30,8 @@ final class TableCleaner {
 
 	private final JdbcStoreSettings settings;
 
+	private final StoreListener listener;
+
 	/** The end of the latest range, or an empty string between two scans. */
 	private String position = "";
 
@@ -37,8 +40,9 @@ final class TableCleaner {
 
 	private int failures;
 
-	TableCleaner(JdbcStoreSettings settings) {
+	TableCleaner(JdbcStoreSettings settings, StoreListener listener) {
 		this.settings = settings;
+		this.listener = listener;
 	}
 
 	/** Returns 5 to 15 minutes, which spreads out instances that start together. */
@@ -66,8 +70,8 @@ final class TableCleaner {
 		}
 		catch (SQLException | RuntimeException ex) {
 			if (++this.failures == MAX_ATTEMPTS) {
-				logger.warn("Failed to delete expired rows from tables '{}' and '{}': {}", this.settings.table(),
-						this.settings.fenceTable(), ex.getMessage());
+				this.listener.log(() -> logger.warn("Failed to delete expired rows from tables '{}' and '{}': {}",
+						this.settings.table(), this.settings.fenceTable(), ex.getMessage()));
 				endRange();
 				return INTERVAL_NANOS;
 			}

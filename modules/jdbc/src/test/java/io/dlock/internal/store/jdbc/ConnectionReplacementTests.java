@@ -147,7 +147,8 @@ class ConnectionReplacementTests {
 			this.first.execute(this.makeReadOnly.split(";"));
 			try {
 				awaitLockIn(this.second, locks);
-				assertThat(output.getAll().substring(start)).contains(OTHER_SERVER_WARNING);
+				await()
+					.untilAsserted(() -> assertThat(output.getAll().substring(start)).contains(OTHER_SERVER_WARNING));
 			}
 			finally {
 				this.first.execute(this.makeWritable.split(";"));
@@ -178,7 +179,8 @@ class ConnectionReplacementTests {
 			route.server = this.second;
 			await().until(() -> isHeldIn(this.second));
 			assertRenewed(held, this.second);
-			assertThat(output.getAll().substring(start)).containsOnlyOnce(OTHER_SERVER_WARNING);
+			await().untilAsserted(
+					() -> assertThat(output.getAll().substring(start)).containsOnlyOnce(OTHER_SERVER_WARNING));
 		}
 
 		@Test

@@ -199,7 +199,7 @@ class JdbcConnectionTests {
 		}).willAnswer((call) -> hangingLogin.join());
 		// A closed connector reports each timeout without waiting for it.
 		JdbcConnector connector = new JdbcConnector(JdbcStoreFixture.settings(this.dataSource, Duration.ofSeconds(1)),
-				"app:one", () -> true);
+				"app:one", this.listener, () -> true);
 		Throwable timeout = catchThrowable(connector::connect);
 		await().until(() -> logins.size() == 1);
 		connector.backOff(timeout);

@@ -24,6 +24,7 @@ import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore.AcquireRequest;
 import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.LockStoreContract;
+import io.dlock.internal.store.RecordingListener;
 import io.dlock.internal.store.RenewResult;
 import io.dlock.internal.store.StoreClient;
 import io.dlock.internal.store.StoreListener;
@@ -266,7 +267,8 @@ class JdbcLockStoreTests {
 			StoreClient four = start("app:safe", new JdbcLockStore(JdbcStoreFixture.settings(safe, LONG_TTL)));
 			AcquireResult.Granted granted = four.acquire(KEY, 1, LONG_TTL);
 			assertThat(four.renew(four.renewal(KEY, 1, granted, LONG_TTL))).isEqualTo(new RenewResult.Renewed());
-			try (LockTable table = new LockTable(safe.getConnection(), "dlock_locks", "app:four")) {
+			try (LockTable table = new LockTable(safe.getConnection(), "dlock_locks", "app:four",
+					new RecordingListener())) {
 				cleanUp(table);
 			}
 			assertThat(this.store.database.update("DELETE FROM dlock_fence")).as("remaining fence rows").isZero();
@@ -281,11 +283,12 @@ class JdbcLockStoreTests {
 		}
 
 		LockTable openTable() throws SQLException {
-			return new LockTable(this.store.pool.getConnection(), "dlock_locks", "app:four");
+			return new LockTable(this.store.pool.getConnection(), "dlock_locks", "app:four", new RecordingListener());
 		}
 
 		int cleanUp(LockTable table) {
-			return TableScanTests.cleanUp(new TableCleaner(JdbcStoreFixture.settings(this.store.pool, LONG_TTL)),
+			return TableScanTests.cleanUp(
+					new TableCleaner(JdbcStoreFixture.settings(this.store.pool, LONG_TTL), new RecordingListener()),
 					table);
 		}
 
@@ -588,7 +591,7 @@ class JdbcLockStoreTests {
 			CompletableFuture<Void> abandoned = CompletableFuture
 				.runAsync(() -> SERVER.execute("SELECT SLEEP(3) /* dlock app:four */"), ThreadPerTask.EXECUTOR);
 			try (LockTable table = new LockTable(this.store.database.getDataSource().getConnection(), "dlock_locks",
-					"app:four")) {
+					"app:four", new RecordingListener())) {
 				await().untilAsserted(
 						() -> assertThatThrownBy(table::assertNoAbandonedStatement).hasMessageContaining("sleep"));
 				abandoned.join();

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 import io.dlock.internal.sql.SchemaInitializationMode;
+import io.dlock.internal.store.RecordingListener;
 import io.dlock.testing.SchemaScripts;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -41,7 +42,7 @@ class TableScanTests {
 	private final JdbcTemplate database = new JdbcTemplate(this.dataSource);
 
 	private final TableCleaner cleaner = new TableCleaner(
-			JdbcStoreFixture.settings(this.dataSource, Duration.ofHours(1)));
+			JdbcStoreFixture.settings(this.dataSource, Duration.ofHours(1)), new RecordingListener());
 
 	private final List<Integer> examinedRows = new ArrayList<>();
 
@@ -53,7 +54,7 @@ class TableScanTests {
 		SchemaScripts.run(this.dataSource);
 		this.database.update("INSERT INTO dlock_locks (id, name, version, delete_after)"
 				+ " SELECT 10000 + x, x, x, '2999-01-01' FROM SYSTEM_RANGE(1, ?)", ROWS);
-		this.table = spy(new LockTable(connection, "dlock_locks", "app:one"));
+		this.table = spy(new LockTable(connection, "dlock_locks", "app:one", new RecordingListener()));
 		doAnswer((call) -> {
 			try (Statement statement = this.table.execute(call.getArgument(0), "EXPLAIN ANALYZE " + call.getArgument(1),
 					call.getArgument(2)); ResultSet plan = statement.getResultSet()) {
@@ -96,7 +97,8 @@ class TableScanTests {
 		expire("MOD(version, 2000) = 1");
 		this.database.execute("ALTER TABLE dlock_fence RENAME TO shop_fence");
 		cleanUp(new TableCleaner(new JdbcStoreSettings(this.dataSource, "dlock_locks", "shop_fence",
-				Duration.ofHours(1), SchemaInitializationMode.NEVER, Duration.ofHours(1))), this.table);
+				Duration.ofHours(1), SchemaInitializationMode.NEVER, Duration.ofHours(1)), new RecordingListener()),
+				this.table);
 		assertThat(count("shop_fence")).isZero();
 	}
 

@@ -3,6 +3,7 @@ package io.dlock.internal.store.redis;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
 
+import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.redis.client.RedisErrors;
 import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
 import org.slf4j.Logger;
@@ -18,25 +19,30 @@ final class ConfirmationLogger {
 
 	private final RedisStoreSettings settings;
 
+	private final StoreListener listener;
+
 	private final AtomicBoolean missingReplicaLogged = new AtomicBoolean();
 
 	private final AtomicBoolean denialLogged = new AtomicBoolean();
 
-	ConfirmationLogger(RedisStoreSettings settings) {
+	ConfirmationLogger(RedisStoreSettings settings, StoreListener listener) {
 		this.settings = settings;
+		this.listener = listener;
 	}
 
 	void onAcknowledged() {
 		if (this.missingReplicaLogged.compareAndSet(true, false)) {
-			logger.info("A replica of {} is confirming locks again", this.settings.description());
+			this.listener
+				.log(() -> logger.info("A replica of {} is confirming locks again", this.settings.description()));
 		}
 	}
 
 	void onNotAcknowledged(MasterConfiguration master, Duration timeout) {
 		if (this.missingReplicaLogged.compareAndSet(false, true)) {
-			logger.warn("No replica of the master at {} acknowledged a write within {} ms. Until a replica is in sync, "
-					+ "each lock has to be confirmed by the sentinels, which adds about 10 ms to an acquisition",
-					master.address(), timeout.toMillis());
+			this.listener.log(() -> logger
+				.warn("No replica of the master at {} acknowledged a write within {} ms. Until a replica is in sync, "
+						+ "each lock has to be confirmed by the sentinels, which adds about 10 ms to an acquisition",
+						master.address(), timeout.toMillis()));
 		}
 	}
 
@@ -45,10 +51,10 @@ final class ConfirmationLogger {
 		String error = RedisErrors.describe(failure);
 		boolean denied = RedisErrors.isAccessDenied(failure) || error.contains("unknown command");
 		if (denied && this.denialLogged.compareAndSet(false, true)) {
-			logger.warn(
+			this.listener.log(() -> logger.warn(
 					"The replicas of {} cannot confirm locks ({}), so the sentinels confirm each lock, which adds about "
 							+ "10 ms to an acquisition. Grant the Redis user the permissions +wait, +publish and &{}",
-					this.settings.description(), error, this.settings.keys().channel("*"));
+					this.settings.description(), error, this.settings.keys().channel("*")));
 		}
 	}
 

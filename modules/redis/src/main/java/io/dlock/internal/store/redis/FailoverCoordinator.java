@@ -58,11 +58,11 @@ final class FailoverCoordinator {
 			StoreListener listener) {
 		this.recovery = new FailoverRecovery(settings.keys(), instanceId);
 		this.settings = settings;
-		this.confirmationLogger = new ConfirmationLogger(settings);
+		this.confirmationLogger = new ConfirmationLogger(settings, listener);
 		this.listener = listener;
 		this.instanceId = instanceId;
-		this.monitor = new SentinelMonitor(factory, settings.ttl(), this::isUsing, this::disconnectIfMasterReplaced,
-				this::confirmWrites);
+		this.monitor = new SentinelMonitor(factory, settings.ttl(), listener, this::isUsing,
+				this::disconnectIfMasterReplaced, this::confirmWrites);
 	}
 
 	void start() {
@@ -133,8 +133,8 @@ final class FailoverCoordinator {
 		disconnectIfMasterReplaced(); // The sentinels may have done so while connecting.
 		if (this.phase != Phase.STARTING && former != null && isFailover(former.master(), selected)) {
 			this.phase = Phase.RESTORING;
-			logger.info("Following the Sentinel failover of {} to the master at {}", this.settings.description(),
-					selected.address());
+			this.listener.log(() -> logger.info("Following the Sentinel failover of {} to the master at {}",
+					this.settings.description(), selected.address()));
 		}
 	}
 
@@ -148,7 +148,7 @@ final class FailoverCoordinator {
 			this.phase = Phase.RUNNING;
 		}
 		else if (this.phase == Phase.RESTORING) {
-			this.recovery.replayWrites(connections);
+			this.recovery.replayWrites(connections, this.listener);
 			connections.setGracePeriod(new GracePeriod(GracePeriod.LENGTH));
 		}
 	}

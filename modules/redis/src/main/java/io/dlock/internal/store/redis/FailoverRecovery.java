@@ -119,7 +119,7 @@ final class FailoverRecovery {
 	 * Sends the recorded metadata and retained locks to a new master, and waits for the
 	 * results. The replay is idempotent, and is not delayed by a grace period.
 	 */
-	void replayWrites(ConnectionSet master) {
+	void replayWrites(ConnectionSet master, StoreListener listener) {
 		List<CompletableFuture<?>> writes = new ArrayList<>();
 		this.metadata.forEach((id, recorded) -> writes.add(releaseUnknownGrant(master, id.key(), recorded.metadata())));
 		long now = System.nanoTime();
@@ -129,7 +129,7 @@ final class FailoverRecovery {
 				writes.add(restoreRetainedLock(master, lock.id(), remaining));
 			}
 		}
-		writes.forEach((write) -> awaitReplay(master, write));
+		writes.forEach((write) -> awaitReplay(master, write, listener));
 	}
 
 	/** The release script writes metadata even if the grant is unknown. */
@@ -149,7 +149,7 @@ final class FailoverRecovery {
 	}
 
 	/** Fails unless the write succeeded, or Redis rejected only its particular key. */
-	private static void awaitReplay(ConnectionSet master, CompletableFuture<?> write) {
+	private static void awaitReplay(ConnectionSet master, CompletableFuture<?> write, StoreListener listener) {
 		try {
 			master.await(write);
 		}
@@ -159,8 +159,9 @@ final class FailoverRecovery {
 			if (notReady || !RedisErrors.isRejection(cause)) {
 				throw ex;
 			}
-			logger.warn("Failed to restore the job history or minHold of a lock after the Sentinel failover ({})",
-					cause.getMessage());
+			listener.log(() -> logger.warn(
+					"Failed to restore the job history or minHold of a lock after the Sentinel failover ({})",
+					cause.getMessage()));
 		}
 	}
 

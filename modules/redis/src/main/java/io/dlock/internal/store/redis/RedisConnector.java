@@ -12,6 +12,7 @@ import io.dlock.internal.store.CommandNotSentException;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.StoreTimer;
 import io.dlock.internal.store.redis.client.ConnectionFactories;
+import io.dlock.internal.store.redis.client.DedicatedConnectionFactory;
 import io.dlock.internal.store.redis.client.RedisErrors;
 import io.dlock.internal.store.redis.client.UnsentCommandDiscarder;
 import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
@@ -113,6 +114,9 @@ final class RedisConnector {
 	}
 
 	void start() {
+		if (this.factory instanceof DedicatedConnectionFactory dedicated) {
+			dedicated.setLogExecutor(this.listener::log);
+		}
 		if (this.failover != null) {
 			this.failover.start();
 		}

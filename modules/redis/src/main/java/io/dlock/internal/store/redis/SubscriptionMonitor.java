@@ -102,7 +102,8 @@ final class SubscriptionMonitor {
 		catch (RuntimeException | Error ex) {
 			// An outage says nothing about the subscription, and is reported elsewhere.
 			this.keyIndex++;
-			logger.debug("Failed to test or repair the subscription: {}", RedisErrors.translate(ex).getMessage());
+			this.listener.log(() -> logger.debug("Failed to test or repair the subscription: {}",
+					RedisErrors.translate(ex).getMessage()));
 		}
 	}
 
@@ -114,14 +115,16 @@ final class SubscriptionMonitor {
 					? "Check that any proxy or load balancer keeps subscriptions open and sends all connections to the same server"
 					: "Grant the Redis user the permissions +subscribe, +publish and &"
 							+ this.settings.keys().channel("*");
-			logger.warn("Lock notifications are unavailable on {} ({}), so this instance polls for contended locks. {}",
-					this.settings.description(), problem, advice);
+			this.listener.log(() -> logger.warn(
+					"Lock notifications are unavailable on {} ({}), so this instance polls for contended locks. {}",
+					this.settings.description(), problem, advice));
 		}
 	}
 
 	private void logRecovery() {
 		if (this.logged.compareAndSet(true, false)) {
-			logger.info("Lock notifications are available again on {}", this.settings.description());
+			this.listener
+				.log(() -> logger.info("Lock notifications are available again on {}", this.settings.description()));
 		}
 	}
 

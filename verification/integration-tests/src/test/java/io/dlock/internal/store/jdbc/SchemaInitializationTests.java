@@ -15,6 +15,7 @@ import java.util.TimeZone;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
+import io.dlock.internal.store.RecordingListener;
 import javax.sql.DataSource;
 
 import io.dlock.LockRegistry;
@@ -290,10 +291,10 @@ class SchemaInitializationTests {
 		@MethodSource("soundTables")
 		void soundTableIsUsable(String regex, String replacement) throws Exception {
 			assertThat(createTables("dlock_", regex, replacement)).isTrue();
-			try (LockTable table = new LockTable(this.dataSource.getConnection(), "dlock_locks", "app:one");
-					Connection other = this.server.connect()) {
+			try (LockTable table = new LockTable(this.dataSource.getConnection(), "dlock_locks", "app:one",
+					new RecordingListener()); Connection other = this.server.connect()) {
 				new SchemaVerifier(settings(this.dataSource, SchemaInitializationMode.NEVER), table,
-						new TableValidator())
+						new TableValidator(Runnable::run))
 					.verify();
 				List<String> keys = List.of("a", "b", "c", "d", "e", "f");
 				assertThat(write(table, keys, 1)).isEqualTo(6);
@@ -389,7 +390,7 @@ class SchemaInitializationTests {
 		@Test
 		void unavailableMetadataIsLoggedOnceButTimeoutFails(CapturedOutput output) throws SQLException {
 			SchemaScripts.run(this.dataSource);
-			TableValidator validator = new TableValidator();
+			TableValidator validator = new TableValidator(Runnable::run);
 			validateWithoutMetadata(validator, new SQLFeatureNotSupportedException());
 			validateWithoutMetadata(validator, new SQLFeatureNotSupportedException());
 			assertThat(output.getAll()).containsOnlyOnce("metadata is unavailable");
@@ -436,7 +437,7 @@ class SchemaInitializationTests {
 			TimeZone original = TimeZone.getDefault();
 			TimeZone.setDefault(TimeZone.getTimeZone("Europe/Berlin"));
 			try (Connection connection = this.dataSource.getConnection();
-					LockTable table = new LockTable(connection, "dlock_locks", "app:one")) {
+					LockTable table = new LockTable(connection, "dlock_locks", "app:one", new RecordingListener())) {
 				table.execute(StatementOption.NONE, setTimeZone(), List.of()).close();
 				LockRow missing = table.read(List.of("stock")).get("stock");
 				assertThat(Duration.between(missing.now(), Instant.now()).abs()).isLessThan(Duration.ofMinutes(5));
@@ -452,8 +453,9 @@ class SchemaInitializationTests {
 		}
 
 		private static void initialize(DataSource dataSource, SchemaInitializationMode mode) throws SQLException {
-			try (LockTable table = new LockTable(dataSource.getConnection(), "dlock_locks", "app:one")) {
-				new SchemaVerifier(settings(dataSource, mode), table, new TableValidator()).verify();
+			try (LockTable table = new LockTable(dataSource.getConnection(), "dlock_locks", "app:one",
+					new RecordingListener())) {
+				new SchemaVerifier(settings(dataSource, mode), table, new TableValidator(Runnable::run)).verify();
 			}
 		}
 

@@ -1,6 +1,7 @@
 package io.dlock.internal.store.redis.client;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ForkJoinTask;
 
 import io.dlock.internal.store.Blocking;
@@ -33,6 +34,11 @@ public final class DedicatedConnectionFactory extends LettuceConnectionFactory {
 		this.credentials = credentials;
 		this.handshake = handshake;
 		this.context = context;
+	}
+
+	/** Sets the executor for warnings about credentials, which arise in a handshake. */
+	public void setLogExecutor(Executor logExecutor) {
+		this.credentials.setLogExecutor(logExecutor);
 	}
 
 	@Override

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
@@ -63,6 +64,9 @@ public final class RotatingCredentials implements RedisCredentialsProviderFactor
 	/** Prevents each attempt from repeating a warning. */
 	private volatile @Nullable Object lastProblem;
 
+	/** Replaced when the store starts, which is after this object has been created. */
+	private volatile Executor logExecutor = Runnable::run;
+
 	/** Reads the source for the first time, and propagates its exceptions. */
 	public RotatingCredentials(Supplier<Settings> source, Duration connectTimeout) {
 		this.source = source;
@@ -82,6 +86,10 @@ public final class RotatingCredentials implements RedisCredentialsProviderFactor
 	 */
 	void clientCreated() {
 		this.addressInUse = RedisAddress.of(this.initial.redis());
+	}
+
+	void setLogExecutor(Executor logExecutor) {
+		this.logExecutor = logExecutor;
 	}
 
 	public SslOptions sslOptions() {
@@ -141,7 +149,8 @@ public final class RotatingCredentials implements RedisCredentialsProviderFactor
 
 	private void warnOfFailure(Exception failure) {
 		if (isNewProblem(failure.getClass())) {
-			logger.warn("Failed to read the current Redis credentials, so dlock uses the previous ones", failure);
+			this.logExecutor.execute(() -> logger
+				.warn("Failed to read the current Redis credentials, so dlock uses the previous ones", failure));
 		}
 	}
 
@@ -151,10 +160,11 @@ public final class RotatingCredentials implements RedisCredentialsProviderFactor
 			this.lastProblem = null;
 		}
 		else if (isNewProblem(address)) {
-			logger.warn(
+			RedisAddress inUse = this.addressInUse;
+			this.logExecutor.execute(() -> logger.warn(
 					"The configured Redis address has changed to {}, but dlock keeps using {}, because its locks"
 							+ " would move. To move them, stop all instances before you start one with the new address",
-					address, this.addressInUse);
+					address, inUse));
 		}
 		// The credentials for other servers would not work, and must not be disclosed.
 		if (address.overlaps(this.addressInUse)) {

@@ -6,6 +6,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
+import io.dlock.internal.store.StoreListener;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,6 +36,8 @@ final class SentinelDiagnostics {
 
 	private final Duration ttl;
 
+	private final StoreListener listener;
+
 	private final Predicate<String> inUse;
 
 	/**
@@ -46,11 +49,13 @@ final class SentinelDiagnostics {
 
 	/**
 	 * Creates the checks for one instance.
+	 * @param listener runs the log statements
 	 * @param inUse tests whether this instance is successfully using an address
 	 */
-	SentinelDiagnostics(int listedSentinels, Duration ttl, Predicate<String> inUse) {
+	SentinelDiagnostics(int listedSentinels, Duration ttl, StoreListener listener, Predicate<String> inUse) {
 		this.listedSentinels = listedSentinels;
 		this.ttl = ttl;
+		this.listener = listener;
 		this.inUse = inUse;
 	}
 
@@ -66,11 +71,12 @@ final class SentinelDiagnostics {
 
 	private void checkUnlistedSentinels(MasterState state) {
 		if (state.sentinels() > this.listedSentinels && this.logged.add(Problem.UNLISTED_SENTINELS)) {
-			logger.warn("{} sentinels monitor the master, but this instance polls only {}, so it can miss a failover "
-					+ "and grant a lock twice. List each sentinel by its own address, not by a load balancer or "
-					+ "a DNS name that several of them share, in dlock.sentinel.nodes or "
-					+ "spring.data.redis.sentinel.nodes. If the count includes sentinels "
-					+ "that no longer exist, run SENTINEL RESET", state.sentinels(), this.listedSentinels);
+			this.listener.log(() -> logger
+				.warn("{} sentinels monitor the master, but this instance polls only {}, so it can miss a failover "
+						+ "and grant a lock twice. List each sentinel by its own address, not by a load balancer or "
+						+ "a DNS name that several of them share, in dlock.sentinel.nodes or "
+						+ "spring.data.redis.sentinel.nodes. If the count includes sentinels "
+						+ "that no longer exist, run SENTINEL RESET", state.sentinels(), this.listedSentinels));
 		}
 	}
 
@@ -86,21 +92,22 @@ final class SentinelDiagnostics {
 			.filter((reports) -> reports >= DOWN_REPORTS_BEFORE_WARNING)
 			.count();
 		if (affected >= majorityOf(this.listedSentinels) && this.logged.add(Problem.NO_ACCESS)) {
-			logger.warn("The sentinels have considered the master down for {} s, although this instance is using it. "
-					+ "They probably cannot log in, and will not replace the master if it fails. Set 'sentinel auth-pass' "
-					+ "(and 'sentinel auth-user' with an ACL) on every sentinel, and check that they can reach {}",
-					state.downTime().toSeconds(), state.address());
+			this.listener.log(() -> logger
+				.warn("The sentinels have considered the master down for {} s, although this instance is using it. "
+						+ "They probably cannot log in, and will not replace the master if it fails. Set 'sentinel auth-pass' "
+						+ "(and 'sentinel auth-user' with an ACL) on every sentinel, and check that they can reach {}",
+						state.downTime().toSeconds(), state.address()));
 		}
 	}
 
 	private void checkDownAfter(String sentinel, Duration downAfter) {
 		Duration sufficientTtl = sufficientTtl(downAfter);
 		if (this.ttl.compareTo(sufficientTtl) < 0 && this.logged.add(Problem.SLOW_FAILOVER)) {
-			logger
+			this.listener.log(() -> logger
 				.warn("down-after-milliseconds is {}, which is too long for a dlock.ttl of {} (reported by sentinel {}). "
 						+ "If the master fails, held locks can expire before it is replaced, which interrupts running work. "
 						+ "To prevent this, raise dlock.ttl to {}{}", downAfter.toMillis(), format(this.ttl), sentinel,
-						format(sufficientTtl), describeAlternative(downAfter));
+						format(sufficientTtl), describeAlternative(downAfter)));
 		}
 	}
 
@@ -132,10 +139,10 @@ final class SentinelDiagnostics {
 		}
 		int majority = majorityOf(state.sentinels());
 		if (state.quorum() > 0 && state.quorum() < majority && this.logged.add(Problem.MINORITY_QUORUM)) {
-			logger
+			this.listener.log(() -> logger
 				.warn("The quorum of {} is not a majority of the {} sentinels (reported by sentinel {}). If the link between "
 						+ "two zones fails, the master can alternate between them, and a lock can be granted twice. Set the quorum "
-						+ "to {} on every sentinel", state.quorum(), state.sentinels(), sentinel, majority);
+						+ "to {} on every sentinel", state.quorum(), state.sentinels(), sentinel, majority));
 		}
 	}
 

@@ -15,6 +15,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
+import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.redis.client.ConnectionFactories;
 import io.dlock.internal.store.redis.client.RedisErrors;
 import io.lettuce.core.RedisClient;
@@ -59,6 +60,8 @@ public final class SentinelMonitor {
 
 	private final RedisCredentialsProvider masterCredentials;
 
+	private final StoreListener listener;
+
 	private final Runnable onMasterChange;
 
 	private final Runnable onReport;
@@ -101,12 +104,13 @@ public final class SentinelMonitor {
 	/**
 	 * Creates a monitor for the sentinels of a connection factory.
 	 * @param ttl the default TTL of a lease
+	 * @param listener runs the log statements
 	 * @param inUse tests whether this instance is successfully using an address
 	 * @param onMasterChange called on a polling thread when the master has been replaced
 	 * @param onReport called on a polling thread whenever a sentinel has named a master
 	 */
-	public SentinelMonitor(LettuceConnectionFactory factory, Duration ttl, Predicate<String> inUse,
-			Runnable onMasterChange, Runnable onReport) {
+	public SentinelMonitor(LettuceConnectionFactory factory, Duration ttl, StoreListener listener,
+			Predicate<String> inUse, Runnable onMasterChange, Runnable onReport) {
 		RedisSentinelConfiguration configuration = Objects.requireNonNull(factory.getSentinelConfiguration());
 		RedisCredentialsProviderFactory credentials = factory.getClientConfiguration()
 			.getRedisCredentialsProviderFactory()
@@ -115,9 +119,10 @@ public final class SentinelMonitor {
 		this.factory = factory;
 		this.sentinels = configuration.getSentinels().stream().map(RedisNode::asString).sorted().toList();
 		this.selector = new MasterSelector(this.sentinels.size());
-		this.diagnostics = new SentinelDiagnostics(this.sentinels.size(), ttl, inUse);
+		this.diagnostics = new SentinelDiagnostics(this.sentinels.size(), ttl, listener, inUse);
 		this.database = factory.getDatabase();
 		this.masterCredentials = Objects.requireNonNull(credentials.createCredentialsProvider(configuration));
+		this.listener = listener;
 		this.onMasterChange = onMasterChange;
 		this.onReport = onReport;
 		RedisCredentialsProvider sentinelCredentials = credentials.createSentinelCredentialsProvider(configuration);
@@ -178,12 +183,13 @@ public final class SentinelMonitor {
 		this.latestPolls.put(sentinel, new Poll(master, requestedAt));
 		this.onReport.run();
 		if (this.loggedOutages.remove(sentinel)) {
-			logger.info("Sentinel {} is available again", sentinel);
+			this.listener.log(() -> logger.info("Sentinel {} is available again", sentinel));
 		}
 		if (disagreement != null) {
-			logger.warn("The sentinels disagree about the master: {}. Instances that use different servers can grant a "
-					+ "lock twice. Check the 'sentinel monitor' setting of each sentinel, and that the sentinels can "
-					+ "reach each other", disagreement);
+			this.listener.log(() -> logger
+				.warn("The sentinels disagree about the master: {}. Instances that use different servers can grant a "
+						+ "lock twice. Check the 'sentinel monitor' setting of each sentinel, and that the sentinels can "
+						+ "reach each other", disagreement));
 		}
 	}
 
@@ -231,11 +237,12 @@ public final class SentinelMonitor {
 			this.lock.unlock();
 		}
 		if (unavailable && this.loggedOutages.add(sentinel)) {
-			logger.warn(
+			int remaining = this.pollers.size() - this.loggedOutages.size();
+			this.listener.log(() -> logger.warn(
 					"Sentinel {} is unavailable ({}). Retrying; {} of {} sentinels remain, and without any, "
 							+ "this instance can neither follow a failover nor reconnect to the master",
-					sentinel, RedisErrors.translateReconnectFailure(failure).getMessage(),
-					this.pollers.size() - this.loggedOutages.size(), this.pollers.size());
+					sentinel, RedisErrors.translateReconnectFailure(failure).getMessage(), remaining,
+					this.pollers.size()));
 		}
 	}
 

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
+import io.dlock.internal.store.RecordingListener;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -114,7 +115,7 @@ class SentinelDiagnosticsTests {
 	}
 
 	private SentinelDiagnostics create(int listedSentinels, int ttlSeconds) {
-		return new SentinelDiagnostics(listedSentinels, Duration.ofSeconds(ttlSeconds),
+		return new SentinelDiagnostics(listedSentinels, Duration.ofSeconds(ttlSeconds), new RecordingListener(),
 				(address) -> address.equals(this.usedServer));
 	}
 
