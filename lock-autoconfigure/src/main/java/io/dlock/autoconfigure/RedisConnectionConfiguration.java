@@ -98,7 +98,7 @@ class RedisConnectionConfiguration {
 		ClientResources inherited = (application != null) ? application.getClientResources() : null;
 		if (inherited != null) {
 			builder.nettyCustomizer(new HandshakeTimeoutCustomizer(inherited.nettyCustomizer()));
-			if (NonBlockingResolverGroup.isJdkResolver(inherited.socketAddressResolver())) {
+			if (NonBlockingResolverGroup.usesJvmDefault(inherited)) {
 				resolvers = DefaultAddressResolverGroup.INSTANCE;
 			}
 			else {

@@ -10,6 +10,9 @@ import io.dlock.LockRegistry;
 import io.dlock.internal.store.redis.client.HandshakeTimeoutCustomizer;
 import io.dlock.testing.RedisServer;
 import io.lettuce.core.resource.ClientResources;
+import io.lettuce.core.resource.DnsResolver;
+import io.lettuce.core.resource.DnsResolvers;
+import io.lettuce.core.resource.SocketAddressResolver;
 import io.netty.resolver.AddressResolver;
 import io.netty.resolver.AddressResolverGroup;
 import io.netty.resolver.InetNameResolver;
@@ -19,6 +22,7 @@ import io.netty.util.concurrent.Promise;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
@@ -57,28 +61,31 @@ class SlowDnsTests {
 						.withMessageContainingAll("DNS lookup", "dlock.connect-timeout")));
 	}
 
-	/** No other resolver knows the name, so only the application's can be that slow. */
+	/** Only the application's resolver hangs, so a timeout shows that it was used. */
 	@Test
 	void timeoutEndsLookupOfInheritedResolver() {
-		runWithInheritedResolver(Duration.ofHours(1), 1,
-				(context) -> await().untilAsserted(
-						() -> assertThatException().isThrownBy(() -> context.getBean(LockRegistry.class).holder("a"))
-							.withMessageContainingAll("redis.test", "DNS lookup", "dlock.connect-timeout")));
+		runWithInheritedResolver(DnsResolvers.UNRESOLVED, Duration.ofHours(1), 1,
+				(context) -> await().untilAsserted(() -> assertThatException()
+					.isThrownBy(() -> context.getBean(LockRegistry.class).holder("a"))
+					.withMessageContainingAll("redis.test", "DNS lookup", "dlock.connect-timeout", "name server")));
 	}
 
-	@Test
-	void inheritedResolverSuppliesAddress() {
+	/** With {@code JVM_DEFAULT}, Lettuce 6 passes unknown names on to the group. */
+	@ParameterizedTest
+	@EnumSource
+	void inheritedResolverSuppliesAddress(DnsResolvers first) {
 		try (RedisServer server = RedisServer.start()) {
-			runWithInheritedResolver(Duration.ofMillis(50), server.port(),
+			runWithInheritedResolver(first, Duration.ofMillis(50), server.port(),
 					(context) -> context.getBean(LockRegistry.class)
 						.obtain("orders")
 						.run(() -> assertThat(server.hasLock("orders")).isTrue()));
 		}
 	}
 
-	private static void runWithInheritedResolver(Duration delay, int port,
+	private static void runWithInheritedResolver(DnsResolver first, Duration delay, int port,
 			ContextConsumer<AssertableApplicationContext> test) {
 		ClientResources resources = ClientResources.builder()
+			.socketAddressResolver(SocketAddressResolver.create(first))
 			.addressResolverGroup(new SlowResolverGroup(delay))
 			.build();
 		try {

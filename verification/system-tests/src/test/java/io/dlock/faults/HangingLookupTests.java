@@ -72,7 +72,7 @@ class HangingLookupTests {
 			}
 		}).booleanValue()).isTrue();
 
-		// The warning follows the second attempt, which must not have started a thread.
+		// The warning follows the second attempt, which must reuse the pending lookup.
 		await().untilAsserted(() -> assertThat(process.output())
 			.containsPattern("Sentinel first.test:1 is unavailable.*DNS lookup.*dlock.connect-timeout"));
 		List<Boolean> daemons = process.call((node) -> threadsInLookup().map(Thread::isDaemon).toList());
@@ -82,7 +82,7 @@ class HangingLookupTests {
 	private TestApplicationProcess start(List<String> properties, Class<?>... configurations) throws Exception {
 		Path hosts = this.directory.resolve("hosts");
 		assertThat(new ProcessBuilder("mkfifo", hosts.toString()).start().waitFor()).isZero();
-		// With two event loops, the two lookups could block all connections.
+		// Allow only two event loops, so that two blocking lookups could stall both.
 		return this.applications.process("process",
 				List.of("-Djdk.net.hosts.file=" + hosts, "-XX:ActiveProcessorCount=2"), properties, configurations);
 	}

@@ -13,6 +13,8 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
 import io.dlock.internal.store.StoreTimer;
+import io.lettuce.core.resource.ClientResources;
+import io.lettuce.core.resource.DefaultClientResources;
 import io.lettuce.core.resource.SocketAddressResolver;
 import io.netty.resolver.AbstractAddressResolver;
 import io.netty.resolver.AddressResolver;
@@ -25,10 +27,10 @@ import io.netty.util.concurrent.PromiseNotifier;
 import org.springframework.beans.DirectFieldAccessor;
 
 /**
- * Resolves names as another group does, but within the connect timeout. If that group
- * uses the JDK's blocking resolver, as it does by default on Spring Boot 3.5, the lookups
- * run on separate threads. On an event loop, a slow lookup would stall the connections to
- * other servers. This class is thread-safe.
+ * Decorates a resolver group so that lookups fail after the connect timeout. If the
+ * delegate is Netty's default group, as is usual with Spring Boot 3.5, lookups run on
+ * separate threads, because the JDK's resolver would block the event loop and stall the
+ * connections to other servers. This class is thread-safe.
  */
 public final class NonBlockingResolverGroup extends AddressResolverGroup<SocketAddress> {
 
@@ -36,7 +38,7 @@ public final class NonBlockingResolverGroup extends AddressResolverGroup<SocketA
 
 	private final Duration connectTimeout;
 
-	/** A lookup cannot be interrupted, so later attempts share it and its thread. */
+	/** A lookup cannot be interrupted, so later attempts join the pending one. */
 	private final Map<String, CompletableFuture<InetAddress>> pendingLookups = new ConcurrentHashMap<>();
 
 	public NonBlockingResolverGroup(AddressResolverGroup<?> delegate, Duration connectTimeout) {
@@ -45,12 +47,19 @@ public final class NonBlockingResolverGroup extends AddressResolverGroup<SocketA
 	}
 
 	/**
-	 * Returns whether a resolver does nothing but call the JDK. Lettuce 6 does so before
-	 * it consults the group if the application selects {@code DnsResolvers.JVM_DEFAULT}.
+	 * Returns whether the resources use {@code DnsResolvers.JVM_DEFAULT} and no custom
+	 * resolver. Lettuce 6 then performs a blocking lookup before it consults the group.
 	 */
-	public static boolean isJdkResolver(SocketAddressResolver resolver) {
+	public static boolean usesJvmDefault(ClientResources resources) {
+		AddressResolverGroup<?> group = resources.addressResolverGroup();
+		SocketAddressResolver resolver = resources.socketAddressResolver();
+		boolean customGroup = group != DefaultAddressResolverGroup.INSTANCE
+				&& group != DefaultClientResources.DEFAULT_ADDRESS_RESOLVER_GROUP;
+		if (customGroup || resolver.getClass() != SocketAddressResolver.class) {
+			return false;
+		}
 		DirectFieldAccessor fields = new DirectFieldAccessor(resolver);
-		return resolver.getClass() == SocketAddressResolver.class && fields.isReadableProperty("dnsResolver")
+		return fields.isReadableProperty("dnsResolver")
 				&& "JVM_DEFAULT".equals(String.valueOf(fields.getPropertyValue("dnsResolver")));
 	}
 
@@ -84,13 +93,15 @@ public final class NonBlockingResolverGroup extends AddressResolverGroup<SocketA
 	}
 
 	/**
-	 * The listener also runs if a shutdown cancels the task. Netty would log an error if
-	 * a lookup completed the result after that.
+	 * Fails the result when the timeout expires or the event loop shuts down, which
+	 * cancels the task. Netty would log an error if a lookup completed the result after
+	 * the shutdown.
 	 */
 	private void failAfterTimeout(Promise<?> result, EventExecutor eventLoop) {
-		eventLoop.schedule(() -> null, this.connectTimeout.toMillis(), TimeUnit.MILLISECONDS)
-			.addListener((timeout) -> result.tryFailure(new UnknownHostException(
-					"the DNS lookup took longer than dlock.connect-timeout. Check the name server, or increase that timeout")));
+		long millis = this.connectTimeout.toMillis();
+		eventLoop.schedule(() -> null, millis, TimeUnit.MILLISECONDS)
+			.addListener((timeout) -> result.tryFailure(
+					new UnknownHostException("the DNS lookup exceeded dlock.connect-timeout (" + millis + " ms)")));
 	}
 
 	private void resolveWithJdk(InetSocketAddress address, Promise<SocketAddress> result) {
