@@ -29,7 +29,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 /**
- * Tests that a held lock survives faults that dlock logs while an appender is blocked.
+ * Tests that a held lock survives faults while a log appender is blocked.
  */
 @Tag("slow")
 class BlockedLogTests {
@@ -52,9 +52,9 @@ class BlockedLogTests {
 		SentinelSet set = this.applications.sentinels();
 		Lease lease = acquireAndBlockLog(this.applications.start("holder", set));
 
-		RedisServer master = set.replaceMaster();
+		set.replaceMaster();
 		awaitTwoRenewals(lease);
-		master.cli("CONFIG", "SET", "min-replicas-to-write", "0");
+		set.configure("min-replicas-to-write", "0");
 		set.replicas().forEach(RedisServer::kill);
 		set.sentinels().get(2).kill();
 		awaitTwoRenewals(lease);
@@ -94,7 +94,7 @@ class BlockedLogTests {
 		assertValidAndLogged(lease, "INFO Storing locks in database table");
 	}
 
-	/** Blocks the log only now, because Spring Boot resets the appenders at startup. */
+	/** Adds the appender after startup, during which Spring Boot resets appenders. */
 	private Lease acquireAndBlockLog(TestApplication application) throws InterruptedException {
 		Lease lease = application.awaitConnected().lock("orders").acquire();
 		this.appender.start();
