@@ -511,8 +511,9 @@ class ArchitectureTests {
 	}
 
 	/**
-	 * Renewals and reconnects depend on the threads of a store, so its log statements are
-	 * lambdas for {@code StoreListener.log}. The exceptions report internal errors.
+	 * Renewals and reconnects depend on a store's threads, so stores log in lambdas that
+	 * they pass to {@code StoreListener.log}. The two exempt classes only report internal
+	 * errors.
 	 */
 	@Test
 	void storesDoNotLogDirectly() {

@@ -36,7 +36,7 @@ public final class DedicatedConnectionFactory extends LettuceConnectionFactory {
 		this.context = context;
 	}
 
-	/** Sets the executor for warnings about credentials, which arise in a handshake. */
+	/** Sets the executor for credential warnings, which must not block a handshake. */
 	public void setLogExecutor(Executor logExecutor) {
 		this.credentials.setLogExecutor(logExecutor);
 	}

@@ -64,7 +64,7 @@ public final class RotatingCredentials implements RedisCredentialsProviderFactor
 	/** Prevents each attempt from repeating a warning. */
 	private volatile @Nullable Object lastProblem;
 
-	/** Replaced when the store starts, which is after this object has been created. */
+	/** Logs on the calling thread until the store starts and supplies its executor. */
 	private volatile Executor logExecutor = Runnable::run;
 
 	/** Reads the source for the first time, and propagates its exceptions. */
