@@ -4,9 +4,10 @@
  * Two mechanisms keep a former lock holder from committing. Read them in this order:
  * <ol>
  * <li>{@link io.dlock.internal.transaction.SpringTransactionBinding} holds a lock that is
- * acquired in a transaction until that transaction completes, and verifies all leases of
- * the thread before each commit. This check is local, so it cannot stop a process that
- * pauses between the check and the commit.</li>
+ * acquired in a transaction until that transaction completes, and its
+ * {@code CommitVerifier} checks all leases of the thread before each commit. This check
+ * is local, so it cannot stop a process that pauses between the check and the
+ * commit.</li>
  * <li>{@link io.dlock.internal.fence.TransactionFence} closes that gap in the
  * database.</li>
  * </ol>
