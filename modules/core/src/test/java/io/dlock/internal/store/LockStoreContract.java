@@ -261,13 +261,12 @@ public abstract class LockStoreContract {
 
 	@Test
 	void resendingRequestKeepsWaiterInQueue() {
-		Duration ttl = MOMENT.multipliedBy(2);
+		Duration ttl = MOMENT.multipliedBy(3);
 		this.one.acquire(KEY, 1, LONG_TTL);
 		this.two.queue(KEY, 1, ttl);
-		this.store.passTime(MOMENT);
+		this.store.passTime(MOMENT.multipliedBy(2));
 		this.two.queue(KEY, 1, ttl);
-		this.store.passTime(MOMENT);
-		this.store.passTime(SHORT_TTL);
+		this.store.passTime(MOMENT.plusMillis(50));
 		this.one.release(KEY, 1);
 		this.two.awaitNotification(KEY, 1);
 	}

@@ -12,6 +12,7 @@ import java.util.function.Consumer;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.testing.ThreadPerTask;
+import io.dlock.testing.Timing;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -45,6 +46,8 @@ class UnreachedJobTests {
 	private static final String ESCAPE_WARNING = "hands the job to another thread";
 
 	private static final Duration DAY = Duration.ofDays(1);
+
+	private static final Duration RETRY_DELAY = Duration.ofMillis(1);
 
 	private final ManualScheduler scheduler = new ManualScheduler();
 
@@ -125,10 +128,14 @@ class UnreachedJobTests {
 		assertThat(this.report.calls).hasValue(1);
 	}
 
-	/** Polls three times, and passes the resulting checks to a decorator. */
+	/**
+	 * Polls three times, and passes the resulting checks to a decorator. A check that ran
+	 * before the retry was due would only schedule another check.
+	 */
 	private int countChecks(ApplicationContext context, Consumer<Runnable> decorator) {
 		int count = 0;
 		for (int i = 0; i < 3; i++) {
+			Timing.sleep(RETRY_DELAY.multipliedBy(2));
 			this.scheduler.checks.clear();
 			context.getBean(JobPoller.class).poll();
 			count += this.scheduler.checks.size();
