@@ -123,6 +123,16 @@ class JobPollerTests {
 		assertThat(output).contains("ERROR").contains("bug");
 	}
 
+	@Test
+	void pollThatOutlastsContextLogsNoError(CapturedOutput output) {
+		given(this.operations.poll()).willAnswer((invocation) -> {
+			this.poller.close();
+			throw new IllegalStateException("The context has been closed already");
+		});
+		this.poller.poll();
+		assertThat(output).doesNotContain("Failed to poll");
+	}
+
 	private void poll(ExecutionRecord @Nullable ... executions) {
 		poll(0, null, executions);
 	}
