@@ -624,6 +624,27 @@ class JdbcLockStoreTests {
 			assertWorksInSafeUpdateMode(rows);
 		}
 
+		/** The keys are inserted together, and each commit takes over a second. */
+		@Test
+		void locksWorkWithSlowCommits() {
+			SERVER.execute("SET GLOBAL binlog_group_commit_sync_delay = 1000000");
+			try {
+				List<CompletableFuture<AcquireResult>> results = this.store.whilePaused(() -> IntStream.range(0, 20)
+					.mapToObj((i) -> this.one.store().acquire(this.one.request("row" + i, i, LONG_TTL, null)))
+					.map(CompletionStage::toCompletableFuture)
+					.toList());
+				assertThat(results.stream().map(CompletableFuture::join))
+					.hasOnlyElementsOfType(AcquireResult.Granted.class);
+				AcquireResult.Granted granted = (AcquireResult.Granted) results.get(0).join();
+				assertThat(this.one.renew(this.one.renewal("row0", 0, granted, LONG_TTL)))
+					.isEqualTo(new RenewResult.Renewed());
+			}
+			finally {
+				SERVER.execute("SET GLOBAL binlog_group_commit_sync_delay = 0");
+			}
+			assertThat(this.two.holder("row19")).map(LockHolder::instanceId).contains("app:one");
+		}
+
 		@AfterAll
 		static void stop() {
 			SERVER.close();
