@@ -1,5 +1,7 @@
 package io.dlock.faults;
 
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
@@ -9,6 +11,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 import io.dlock.Lease;
+import io.dlock.testing.RedisServer;
 import io.dlock.testing.application.TestApplicationProcess;
 import io.dlock.testing.application.TestApplications;
 import io.lettuce.core.resource.ClientResources;
@@ -16,8 +19,11 @@ import io.lettuce.core.resource.DefaultClientResources;
 import io.lettuce.core.resource.DnsResolvers;
 import io.lettuce.core.resource.SocketAddressResolver;
 import io.netty.resolver.DefaultAddressResolverGroup;
+import io.netty.util.concurrent.EventExecutor;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,6 +33,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.context.annotation.Bean;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
+import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
@@ -34,9 +41,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 /**
- * Tests for lookups that hang in the JDK's resolver, with the client resources that dlock
- * builds. The hosts file of the process is a named pipe without a writer, so no lookup of
- * a name ever returns.
+ * Tests for lookups in the JDK's resolver, with the client resources that dlock builds.
+ * To make them hang, the hosts file of the process is a named pipe without a writer.
  */
 @Tag("slow")
 @Tag("boot3")
@@ -72,11 +78,35 @@ class HangingLookupTests {
 			}
 		}).booleanValue()).isTrue();
 
-		// The warning follows the second attempt, which must reuse the pending lookup.
-		await().untilAsserted(() -> assertThat(process.output())
-			.containsPattern("Sentinel first.test:1 is unavailable.*DNS lookup.*dlock.connect-timeout"));
-		List<Boolean> daemons = process.call((node) -> threadsInLookup().map(Thread::isDaemon).toList());
+		List<Boolean> daemons = process.call((node) -> {
+			// Another attempt must join the pending lookup.
+			ClientResources resources = node.context().getBean("dlockClientResources", ClientResources.class);
+			EventExecutor executor = resources.eventExecutorGroup().next();
+			assertThat(resources.addressResolverGroup()
+				.getResolver(executor)
+				.resolve(InetSocketAddress.createUnresolved("first.test", 1))
+				.await(500)).isFalse();
+			return threadsInLookup().map(Thread::isDaemon).toList();
+		});
 		assertThat(daemons).containsExactly(true, true);
+	}
+
+	@Test
+	@EnabledOnOs(value = OS.LINUX, disabledReason = "Requires a second loopback address")
+	void reconnectFollowsNameToNewAddress() throws Exception {
+		RedisServer server = this.applications.closeAfterTest(RedisServer.startFromFile());
+		server.cli("CONFIG", "SET", "bind", "127.0.0.1 127.0.0.2", "protected-mode", "no");
+		Path hosts = Files.writeString(this.directory.resolve("hosts"), "127.0.0.2 redis.test");
+		TestApplicationProcess process = this.applications.process("process",
+				List.of("-Djdk.net.hosts.file=" + hosts, "-Dsun.net.inetaddr.ttl=0"), List.of("port=" + server.port()),
+				NamedRedis.class);
+		process.call((node) -> node.hold("orders"));
+		assertThat(server.cli("CLIENT", "LIST")).contains("laddr=127.0.0.2:");
+
+		Files.writeString(hosts, "127.0.0.1 redis.test");
+		server.cli("CLIENT", "KILL", "LADDR", "127.0.0.2:" + server.port());
+		await().until(() -> server.cli("CLIENT", "LIST"), (clients) -> clients.contains("cmd=evalsha"));
+		assertThat(server.cli("CLIENT", "LIST")).doesNotContain("laddr=127.0.0.2:");
 	}
 
 	private TestApplicationProcess start(List<String> properties, Class<?>... configurations) throws Exception {
@@ -99,6 +129,21 @@ class HangingLookupTests {
 	enum JdkResolver {
 
 		DEFAULT, APPLICATION_RESOLVER_GROUP, APPLICATION_DNS_RESOLVER
+
+	}
+
+	static class NamedRedis {
+
+		@Bean(destroyMethod = "shutdown")
+		ClientResources clientResources() {
+			return ClientResources.builder().addressResolverGroup(DefaultAddressResolverGroup.INSTANCE).build();
+		}
+
+		@Bean
+		LettuceConnectionFactory connectionFactory(ClientResources resources, @Value("${port}") int port) {
+			return new LettuceConnectionFactory(new RedisStandaloneConfiguration("redis.test", port),
+					LettuceClientConfiguration.builder().clientResources(resources).build());
+		}
 
 	}
 
