@@ -1,5 +1,7 @@
 package io.dlock.internal.store;
 
+import java.time.Duration;
+
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -7,6 +9,12 @@ import org.jspecify.annotations.Nullable;
  * never be executed. After any other failure, the outcome of a command is unknown.
  */
 public class CommandNotSentException extends RuntimeException {
+
+	/**
+	 * The longest backoff of any store after its credentials were {@linkplain #isDenied()
+	 * denied}. Servers log rejected logins, and may lock an account because of them.
+	 */
+	public static final Duration MAX_DENIAL_BACKOFF = Duration.ofSeconds(30);
 
 	private final boolean denied;
 
