@@ -1,6 +1,7 @@
 package io.dlock.internal.store.redis;
 
 import java.util.List;
+import java.util.Map;
 
 import io.dlock.internal.store.StoreClient;
 import org.junit.jupiter.api.BeforeEach;
@@ -44,6 +45,28 @@ class RedisDiagnosticsTests extends RedisTestSupport {
 		this.server.cli("CONFIG", "SET", "save", "");
 		assertThat(problems(startWithAcl("app:limited", "allchannels", "-config"))).isEmpty();
 		assertThat(problems(startWithAcl("app:limited", "allchannels", "-config", "-info"))).isEmpty();
+	}
+
+	/** Some managed services evict keys, but omit these fields. */
+	@Test
+	void evictionIsUnknownIfInfoOmitsMemorySettings() {
+		RedisDiagnostics diagnostics = new RedisDiagnostics("Redis");
+		assertThat(diagnostics.warnings(Map.of(), "used_memory:1\r\n")).singleElement()
+			.asString()
+			.contains("could not be checked", "noeviction");
+		assertThat(diagnostics.warnings(Map.of(), "maxmemory_policy:volatile-lru\r\n")).singleElement()
+			.asString()
+			.contains("could not be checked");
+		assertThat(diagnostics.warnings(Map.of(), "maxmemory:100\r\n")).singleElement()
+			.asString()
+			.contains("could not be checked");
+		assertThat(diagnostics.warnings(Map.of(), "maxmemory_policy:noeviction\r\n")).isEmpty();
+		assertThat(diagnostics.warnings(Map.of(), "maxmemory:0\r\n")).isEmpty();
+	}
+
+	@Test
+	void persistenceIsNotReportedIfInfoOmitsIt() {
+		assertThat(new RedisDiagnostics("Redis").warnings(Map.of("save", ""), "maxmemory:0\r\n")).isEmpty();
 	}
 
 	private static List<String> problems(StoreClient client) {
