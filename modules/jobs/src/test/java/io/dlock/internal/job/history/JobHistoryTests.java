@@ -39,7 +39,7 @@ class JobHistoryTests {
 					RUNNING 1 12:00                      | 7      | a      | 7 SUCCEEDED 1 12:00 | SUCCEEDED 1 12:00
 					RUNNING 1 12:00                      | 0      | b      | 7 SUCCEEDED 1 12:00 | SUCCEEDED 1 12:00
 					SUCCEEDED 1 11:00                    | 8      | b      | 8 RUNNING 1 12:00   | RUNNING 1 12:00
-					SUCCEEDED 1 11:00                    | 0      | b      | 8 RUNNING 1 12:00   | CANCELLING 1 12:00 12:00 ?
+					SUCCEEDED 1 11:00                    | 0      | b      | 8 RUNNING 1 12:00   | LOST 1 12:00 12:00 ?
 					# The execution was cancelled, or the store's clock was corrected
 					CANCELLED 1 12:00                    | 7      | a      | 7 RUNNING 1 12:00   | CANCELLED 1 12:00
 					SUCCEEDED 1 11:30; SUCCEEDED 1 12:00 | 0      | a      | 8 SUCCEEDED 1 12:00 | SUCCEEDED 1 11:30; SUCCEEDED 1 12:00

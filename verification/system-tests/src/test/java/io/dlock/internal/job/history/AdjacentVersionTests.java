@@ -131,6 +131,15 @@ class AdjacentVersionTests {
 		assertThat(JobHistory.parse(TOKEN + " " + HISTORY).format()).isEqualTo(HISTORY);
 	}
 
+	/** An instance that does not know a state without a duration takes it for running. */
+	@Test
+	void lostExecutionIsStoredAsCancellingWithoutDuration() {
+		String line = "1797904800000 1797904800012 - CANCELLING 1 0 app:web-2 The store lost its record";
+		JobHistory history = JobHistory.parse(TOKEN + " " + line);
+		assertThat(history.executions()).singleElement().returns(State.LOST, ExecutionRecord::state);
+		assertThat(history.format()).isEqualTo(line);
+	}
+
 	/** Changing the ids or columns would break mutual exclusion between versions. */
 	@Test
 	void existingTablesAreUsable() throws SQLException {
