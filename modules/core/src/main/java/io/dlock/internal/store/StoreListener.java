@@ -31,6 +31,13 @@ public interface StoreListener {
 	}
 
 	/**
+	 * Signals that one of the store's servers has closed its connection or stopped
+	 * responding, while the others remain usable. It may return without its recent data.
+	 */
+	default void serverLost() {
+	}
+
+	/**
 	 * Runs a log statement. The engine uses another thread, because a blocked appender
 	 * must not delay renewals.
 	 */
