@@ -9,6 +9,7 @@ import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.LockStore.ReleaseRequest;
 import io.dlock.internal.store.LockStore.RenewRequest;
+import io.dlock.internal.store.RenewResult;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -147,26 +148,37 @@ final class Grant {
 		return (this.renewAt - this.validUntil > 0) ? this.validUntil : this.renewAt;
 	}
 
-	/** Extends the validity. Responses may arrive out of order, so it never shrinks. */
-	void onRenewed(long sentAt) {
-		long extendedUntil = sentAt + this.definition.validityNanos();
+	/**
+	 * Extends the validity. Responses may arrive out of order, so it never shrinks. A
+	 * renewal that is safe for only part of the TTL is retried like a failed one.
+	 */
+	void onRenewed(long sentAt, RenewResult.Renewed renewal, long now) {
+		long validityNanos = this.definition.validityNanos();
+		Duration safeFor = renewal.safeFor();
+		long extensionNanos = (safeFor != null) ? Math.min(safeFor.toNanos(), validityNanos) : validityNanos;
+		long extendedUntil = sentAt + extensionNanos;
 		if (extendedUntil - this.validUntil > 0) {
 			this.validUntil = extendedUntil;
 			this.lastSuccessSentAt = sentAt;
 		}
-		this.renewAt = nextRenewalAfter(sentAt);
-		this.renewalError = null;
+		boolean partial = extensionNanos < validityNanos;
+		this.renewAt = partial ? nextRetryAfter(now) : nextRenewalAfter(sentAt);
+		this.renewalError = partial ? "the replicas did not acknowledge it" : null;
+	}
+
+	/** Schedules a retry. A renewal with an unknown outcome extends nothing. */
+	void onRenewalFailed(Throwable failure, long now) {
+		this.renewalError = OutageTracker.messageOf(failure);
+		this.renewAt = nextRetryAfter(now);
 	}
 
 	/**
-	 * Schedules a retry. A renewal with an unknown outcome extends nothing. The time is
-	 * rounded down, because the {@link LeaseRenewer} visits all locks for each distinct
-	 * time.
+	 * The time is rounded down, because the {@link LeaseRenewer} visits all locks for
+	 * each distinct time.
 	 */
-	void onRenewalFailed(Throwable failure, long now) {
-		this.renewalError = OutageTracker.messageOf(failure);
+	private long nextRetryAfter(long now) {
 		long delayNanos = Math.min(this.definition.renewalIntervalNanos() / 4, MAX_RETRY_DELAY_NANOS);
-		this.renewAt = now + delayNanos - Math.floorMod(now, delayNanos / 2);
+		return now + delayNanos - Math.floorMod(now, delayNanos / 2);
 	}
 
 	/**

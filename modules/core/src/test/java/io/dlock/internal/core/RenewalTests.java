@@ -14,6 +14,7 @@ import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.LockOptions;
 import io.dlock.LossReason;
+import io.dlock.internal.store.RenewResult;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -71,6 +72,22 @@ class RenewalTests {
 		this.fixture.time.advance(Duration.ofMillis(250));
 		this.fixture.nextRenewal().renewed();
 		assertThat(this.fixture.events).containsExactly("acquired a 100");
+	}
+
+	@Test
+	void partlySafeRenewalExtendsLeaseOnlyThatFarAndIsRetried() {
+		Lease lease = hold("a");
+		this.fixture.time.advance(INTERVAL);
+		this.fixture.nextRenewal().result().complete(new RenewResult.Renewed(Duration.ofMillis(700)));
+		assertThat(lease.remaining()).isEqualTo(VALID.minus(INTERVAL));
+		this.fixture.time.advance(Duration.ofMillis(250));
+		this.fixture.nextRenewal().result().complete(new RenewResult.Renewed(VALID.minusMillis(1)));
+		assertThat(lease.remaining()).isBetween(VALID.minusMillis(251), VALID.minusMillis(1));
+		this.fixture.time.advance(Duration.ofMillis(250));
+		this.fixture.nextRenewal().result().complete(new RenewResult.Renewed(Duration.ofHours(1)));
+		assertThat(lease.remaining()).isBetween(VALID.minusMillis(250), VALID);
+		this.fixture.time.advance(Duration.ofSeconds(1));
+		assertThat(this.fixture.store.isIdle()).isTrue();
 	}
 
 	@Test
