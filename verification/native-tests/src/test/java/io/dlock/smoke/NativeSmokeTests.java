@@ -134,7 +134,8 @@ class NativeSmokeTests {
 			GET  | dlock/jobs                      | "nextExecution":"\\d+-12-31T15:00
 			GET  | dlock/workers                   | "runningSince"
 			GET  | dlock/unknown                   | "message":"Unknown resource
-			GET  | dlock/dashboard.js              | function
+			GET  | dlock/dashboard                 | "scanAge":"PT
+			GET  | dlock/dashboard-locks.js        | function
 			POST | dlock/jobs/yearly?action=pause  | "paused":true
 			POST | dlock/jobs/yearly?action=resume | "paused":false
 			GET  | health/dlock                    | "status":"UP"

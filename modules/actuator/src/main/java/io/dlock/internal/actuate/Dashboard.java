@@ -4,14 +4,16 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
+import java.util.Set;
 
 import org.springframework.boot.actuate.endpoint.web.WebEndpointResponse;
 import org.springframework.core.io.ClassPathResource;
 import org.springframework.util.MimeType;
+import org.springframework.util.StringUtils;
 import org.springframework.web.util.HtmlUtils;
 
 /**
- * Renders the dashboard page and provides its assets. The script and the stylesheet are
+ * Renders the dashboard page and provides its assets. The scripts and the stylesheet are
  * separate files so that the dashboard works under a strict
  * {@code Content-Security-Policy}.
  */
@@ -19,10 +21,12 @@ public final class Dashboard {
 
 	public static final String MEDIA_TYPE = "text/html;charset=UTF-8";
 
-	private static final Map<String, MimeType> ASSETS = Map.of("dashboard.js",
-			new MimeType("text", "javascript", StandardCharsets.UTF_8), "dashboard.css",
-			new MimeType("text", "css", StandardCharsets.UTF_8), "dashboard.svg",
-			new MimeType("image", "svg+xml", StandardCharsets.UTF_8));
+	private static final Set<String> ASSETS = Set.of("dashboard.css", "dashboard.svg", "dashboard.js",
+			"dashboard-actions.js", "dashboard-client.js", "dashboard-dom.js", "dashboard-executions.js",
+			"dashboard-format.js", "dashboard-jobs.js", "dashboard-locks.js");
+
+	private static final Map<String, String> MEDIA_TYPES_BY_EXTENSION = Map.of("css", "text/css", "svg",
+			"image/svg+xml", "js", "text/javascript");
 
 	/** Read up front because WebFlux renders the page on an event loop. */
 	private final String template;
@@ -47,11 +51,12 @@ public final class Dashboard {
 	}
 
 	boolean isAsset(String name) {
-		return ASSETS.containsKey(name);
+		return ASSETS.contains(name);
 	}
 
 	WebEndpointResponse<Object> getAsset(String name) {
-		return new WebEndpointResponse<>(read(name), WebEndpointResponse.STATUS_OK, ASSETS.get(name));
+		String type = MEDIA_TYPES_BY_EXTENSION.get(StringUtils.getFilenameExtension(name));
+		return new WebEndpointResponse<>(read(name), MimeType.valueOf(type + ";charset=UTF-8"));
 	}
 
 	private static String read(String name) {

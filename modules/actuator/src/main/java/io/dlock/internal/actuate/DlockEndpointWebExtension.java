@@ -37,6 +37,8 @@ public abstract class DlockEndpointWebExtension {
 
 	private static final String WORKERS = "workers";
 
+	private static final String DASHBOARD = "dashboard";
+
 	private static final int STATUS_CONFLICT = 409;
 
 	private final DlockEndpoint delegate;
@@ -54,8 +56,8 @@ public abstract class DlockEndpointWebExtension {
 
 	/**
 	 * Handles {@code GET /locks}, {@code /jobs} and {@code /workers}. Also serves the
-	 * dashboard's assets, because browsers accept any media type for a script and content
-	 * negotiation could not select a separate operation.
+	 * dashboard's data and assets. Browsers accept any media type for a script, so
+	 * content negotiation could not select a separate operation.
 	 */
 	@ReadOperation
 	public WebEndpointResponse<Object> read(@Selector String resource, @Nullable String key, @Nullable String name,
@@ -67,6 +69,7 @@ public abstract class DlockEndpointWebExtension {
 			case LOCKS -> (key != null) ? this.delegate.lock(key) : this.delegate.locks(parseLimit(limit));
 			case JOBS -> (name != null) ? this.delegate.job(name) : this.delegate.jobs();
 			case WORKERS -> this.delegate.workers();
+			case DASHBOARD -> this.delegate.dashboard((key != null) ? key : "", parseLimit(limit));
 			default -> throw unknownResource(resource);
 		});
 	}

@@ -11,10 +11,10 @@ class EndpointRuntimeHints implements RuntimeHintsRegistrar {
 
 	@Override
 	public void registerHints(RuntimeHints hints, @Nullable ClassLoader classLoader) {
-		hints.resources().registerPattern("io/dlock/internal/actuate/dashboard.*");
+		hints.resources().registerPattern("io/dlock/internal/actuate/dashboard*");
 		BindingReflectionHintsRegistrar bindings = new BindingReflectionHintsRegistrar();
 		bindings.registerReflectionHints(hints.reflection(), DlockEndpoint.class.getClasses());
-		bindings.registerReflectionHints(hints.reflection(), InstanceDescriptor.class);
+		bindings.registerReflectionHints(hints.reflection(), DashboardDescriptor.class);
 	}
 
 }

@@ -1,20 +1,13 @@
 package io.dlock.internal.actuate;
 
-import java.io.File;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -26,108 +19,40 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.history.HistoryEntry.EventType;
-import io.dlock.testing.RedisServer;
 import io.dlock.testing.Timing;
-import io.dlock.testing.application.TestApplications;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
-import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.AutoClose;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.openqa.selenium.By;
-import org.openqa.selenium.Dimension;
 import org.openqa.selenium.Keys;
-import org.openqa.selenium.OutputType;
-import org.openqa.selenium.chrome.ChromeDriver;
-import org.openqa.selenium.chrome.ChromeOptions;
-import org.openqa.selenium.logging.LogType;
 
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
-import org.springframework.context.event.EventListener;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.security.config.Customizer;
 import org.springframework.security.config.annotation.web.builders.HttpSecurity;
-import org.springframework.security.config.annotation.web.configurers.CsrfConfigurer;
 import org.springframework.security.web.SecurityFilterChain;
 import org.springframework.security.web.csrf.CookieCsrfTokenRepository;
 import org.springframework.security.web.csrf.CsrfToken;
 import org.springframework.security.web.csrf.CsrfTokenRequestHandler;
 import org.springframework.security.web.csrf.XorCsrfTokenRequestAttributeHandler;
-import org.springframework.web.context.support.ServletRequestHandledEvent;
 
 import static io.dlock.internal.actuate.EndpointTestApplication.LEAP_DAY;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 /**
- * Tests for the dashboard in Chromium, served by an application with custom Jackson
- * settings. Screenshots are saved in {@code target/screenshots}.
+ * Tests for the content and the actions of the dashboard.
  */
 @Tag("slow")
-class DashboardBrowserTests {
+class DashboardBrowserTests extends AbstractDashboardTests {
 
 	private static final String MARKUP = "<img src=x onerror=\"document.title='broken'\"><b>bold</b>";
-
-	@AutoClose("quit")
-	private static ChromeDriver browser;
-
-	@RegisterExtension
-	final TestApplications applications = new TestApplications(Duration.ofSeconds(5));
-
-	private final RedisServer redis = this.applications.redis();
-
-	private ConfigurableApplicationContext application;
-
-	@BeforeAll
-	static void startBrowser() {
-		assumeTrue(
-				Stream.of(System.getenv("PATH").split(File.pathSeparator))
-					.anyMatch((folder) -> Files.isExecutable(Path.of(folder, "chromedriver"))),
-				"chromedriver is not installed");
-		ChromeOptions options = new ChromeOptions();
-		options.addArguments("--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
-				"--disable-background-networking", "--disable-component-update", "--disable-sync");
-		browser = new ChromeDriver(options);
-		// The dashboard formats dates and times in the browser's locale.
-		browser.executeCdpCommand("Emulation.setLocaleOverride", Map.of("locale", "en-US"));
-	}
-
-	private void open() {
-		open(Unsecured.class);
-	}
-
-	private void open(Class<?> configuration, String... properties) {
-		this.application = new SpringApplicationBuilder(configuration)
-			.properties("server.port=0", "dlock.host=localhost", "dlock.port=" + this.redis.port(),
-					"management.endpoints.web.exposure.include=dlock", "management.endpoint.dlock.access=unrestricted",
-					"spring.security.user.name=alice", "spring.security.user.password=secret",
-					"management.endpoints.web.base-path=/manage",
-					"management.endpoints.web.path-mapping.dlock=ops/locks")
-			.properties(EndpointTestApplication.jacksonProperties())
-			.properties(properties)
-			.run();
-		browser.manage().logs().get(LogType.BROWSER); // Drains earlier entries
-		browser.get("http://localhost:" + this.application.getEnvironment().getProperty("local.server.port")
-				+ "/manage/ops/locks");
-	}
-
-	@AfterEach
-	void close() {
-		browser.get("about:blank");
-		if (this.application != null) {
-			this.application.close();
-		}
-	}
 
 	@Test
 	void forceReleaseHandsLockOfAnotherProcessToWaiter() throws Exception {
@@ -224,7 +149,7 @@ class DashboardBrowserTests {
 		open();
 		click("button[aria-label='Run jobs.endless']");
 		confirm();
-		click("button[aria-label='Cancel jobs.endless']");
+		click("button[aria-label='Cancel jobs.endless']:not(.dimmed)");
 		confirm();
 		await(() -> text("#jobs tr[data-key^='jobs.endless'] td").get(1)
 			.matches("(?s)■ cancelled at .* by an unknown user.*"));
@@ -232,7 +157,7 @@ class DashboardBrowserTests {
 	}
 
 	@Test
-	void cancellingExecutionIsShownAsPossiblyRunning() {
+	void cancellingAndLostExecutionsAreShownAsPossiblyRunning() {
 		open();
 		long time = Instant.now().toEpochMilli();
 		writeHistory("jobs.nightly",
@@ -240,6 +165,30 @@ class DashboardBrowserTests {
 		await(() -> text("#jobs tr[data-key^='jobs.nightly'] td:nth-child(2)").stream()
 			.anyMatch((run) -> run
 				.matches("(?s)■ cancellation requested at .* on web-1, may still be running\\s+Cancelled by ann")));
+		// The store records a lost execution as a cancellation without a duration.
+		writeHistory("jobs.nightly", Stream.of(time + " " + time + " - CANCELLING 1 0 shop@web-1:1-abc "));
+		await(() -> text("#jobs span.lost").equals(List.of("? outcome lost on web-1, may still be running")));
+	}
+
+	@Test
+	void manualExecutionOfPausedJobSkipsNothing() {
+		open(FrequentJob.class);
+		DlockEndpoint endpoint = this.application.getBean(DlockEndpoint.class);
+		click("button[aria-label='Pause frequent']");
+		confirm();
+		await(() -> endpoint.job("frequent").pause() != null);
+		awaitRefreshes(2); // An execution that was claimed before the pause may still
+							// start.
+		await(() -> !endpoint.job("frequent").running());
+		CountDownLatch end = new CountDownLatch(1);
+		FrequentJob.END.set(end);
+		click("button[aria-label='Run frequent']");
+		confirm();
+		await(() -> text("#locks td:nth-child(3)").stream().anyMatch((heldFor) -> heldFor.matches("([2-9]|\\d\\d) s")));
+		end.countDown();
+		String lastExecution = "#jobs tr[data-key='frequent'] td:nth-child(2)";
+		await(() -> text(lastExecution).get(0).matches("(?s)✓ succeeded.*Started by.*"));
+		assertThat(text(lastExecution).get(0)).doesNotContain("Skipped");
 	}
 
 	@Test
@@ -251,17 +200,63 @@ class DashboardBrowserTests {
 	}
 
 	@Test
-	void failedActionIsReportedUntilNextAction() throws Exception {
+	void failedActionIsReportedUntilDismissedOrNextAction() throws Exception {
 		open();
 		this.applications.start("other", this.redis).hold("jobs.nightly");
-		click("button[aria-label='Run jobs.nightly']");
+		String failure = "Failed to run job 'jobs.nightly'. The lock of job 'jobs.nightly' is held by other";
+		for (String button : List.of("#dismiss", "button[aria-label='Pause jobs.nightly']")) {
+			click("button[aria-label='Run jobs.nightly']");
+			confirm();
+			await(() -> text("#messages").get(0).contains(failure));
+			awaitRefreshes(1);
+			assertThat(text("#messages").get(0)).contains(failure);
+			click(button);
+		}
 		confirm();
-		await(() -> text("#alert").get(0).startsWith("The job was not started. "));
-		browser.executeAsyncScript("state.refreshing = false; state.forcedScans = 1; refresh().then(arguments[0])");
-		assertThat(text("#alert").get(0)).startsWith("The job was not started. ");
-		click("button[aria-label='Pause jobs.nightly']");
-		confirm();
-		await(() -> text("#alert").get(0).isEmpty());
+		await(() -> !text("#messages").get(0).contains(failure));
+	}
+
+	@Test
+	void searchFindsHoldersAndSurvivesReload() throws Exception {
+		open();
+		this.applications.start("web-7", this.redis).hold("imports");
+		try (Lease local = this.application.getBean(LockRegistry.class).obtain("a&b #1").acquire()) {
+			awaitRows("imports", local.key());
+			browser.findElement(By.id("search")).sendKeys("WEB-7");
+			awaitRows("imports");
+			browser.navigate().refresh();
+			awaitRows("imports");
+			browser.findElement(By.id("search")).sendKeys(Keys.chord(Keys.CONTROL, "a"), local.key());
+			browser.navigate().refresh();
+			awaitRows(local.key());
+			browser.findElement(By.id("search")).sendKeys(Keys.chord(Keys.CONTROL, "a"), Keys.BACK_SPACE);
+			assertThat(browser.getCurrentUrl()).isEqualTo(url(port()));
+		}
+	}
+
+	@Test
+	void awaitedLocksNameCurrentHolderAndOmitClaimsOfJobs() {
+		open();
+		hold("imports", "web-1");
+		hold("jobs.nightly", "web-1");
+		CompletableFuture<Lease> waiter = this.application.getBean(LockRegistry.class).obtain("imports").acquireAsync();
+		// A claim is only in flight for a millisecond.
+		changeSnapshots("snapshot.instance.awaitedLocks.push({ key: 'jobs.nightly', kind: 'JOB', waiterCount: 1 })");
+		awaitRefreshes(2);
+		await(() -> text("#awaited-locks td").equals(List.of("imports", "web-1", "1", "1")));
+		hold("imports", "web-2");
+		await(() -> text("#awaited-locks td").equals(List.of("imports", "web-2", "1", "1")));
+		waiter.cancel(true);
+	}
+
+	@Test
+	void corruptLockDoesNotHideOtherLocks() {
+		open();
+		this.redis.cli("RPUSH", "dlock:{corrupt}", "x");
+		hold("imports", "web-1");
+		awaitRows("corrupt", "imports");
+		assertThat(text("#locks-title")).containsExactly("Locks");
+		this.redis.deleteLock("corrupt");
 	}
 
 	/** The retry is due in more than a minute. */
@@ -362,8 +357,16 @@ class DashboardBrowserTests {
 		return text("#jobs-summary").get(0);
 	}
 
-	private void writeHistory(String job, Stream<String> runs) {
-		this.redis.cli("HSET", "dlock:{" + job + "}:job", job + " runs", "1 " + runs.collect(Collectors.joining("\n")));
+	/** Applies JavaScript statements to each {@code snapshot} that the page receives. */
+	private void changeSnapshots(String statements) {
+		browser.executeScript("""
+				const original = window.fetch;
+				window.fetch = async (url, options) => {
+					const snapshot = await (await original(url, options)).json();
+					if (url.includes('/dashboard?')) { %s }
+					return Response.json(snapshot);
+				};
+				""".formatted(statements));
 	}
 
 	private List<String> labels(String row) {
@@ -400,11 +403,7 @@ class DashboardBrowserTests {
 		open();
 		await(() -> text("#no-locks").contains("No locks are held."));
 		// Simulates a scan that reaches its deadline before it finds a lock.
-		browser.executeScript("""
-				const original = window.fetch;
-				window.fetch = async (url, options) => url.includes('/locks?limit=')
-					? Response.json({ locks: [], truncated: true }) : original(url, options);
-				""");
+		changeSnapshots("snapshot.locks.truncated = true");
 		browser.findElement(By.id("search")).sendKeys("x");
 		await(() -> browser.findElement(By.id("more-locks")).isDisplayed());
 		assertThat(text("#no-locks, #locks-summary")).noneMatch((text) -> text.contains("held"));
@@ -416,12 +415,7 @@ class DashboardBrowserTests {
 	void searchInIncompleteListReportsFreeKeyAfterLookup() {
 		open();
 		// Truncates each scan, and never responds to the lookup of the key "xy".
-		browser.executeScript("""
-				const original = window.fetch;
-				window.fetch = async (url, options) => url.includes('/locks?limit=')
-					? Response.json({ locks: [], truncated: true })
-					: url.includes('key=xy') ? new Promise(() => {}) : original(url, options);
-				""");
+		changeSnapshots("snapshot.locks.truncated = true; if (url.includes('key=xy')) await new Promise(() => {})");
 		browser.findElement(By.id("search")).sendKeys("x");
 		await(() -> text("#no-locks").toString().contains("No exact match"));
 		browser.findElement(By.id("search")).sendKeys("y");
@@ -435,7 +429,9 @@ class DashboardBrowserTests {
 		try (Lease other = this.application.getBean(LockRegistry.class).obtain("invoices").acquire()) {
 			browser.get(browser.getCurrentUrl().replace("//", "//alice:secret@") + "?key=imports");
 			awaitRows("imports");
-			assertThat(other.isValid()).isTrue();
+			browser.findElement(By.id("search")).sendKeys(Keys.chord(Keys.CONTROL, "a"), other.key());
+			awaitRows(other.key());
+			assertThat(browser.getCurrentUrl()).endsWith("?key=invoices");
 		}
 	}
 
@@ -458,15 +454,6 @@ class DashboardBrowserTests {
 		click("button[aria-label^='Run'][aria-label$='nightly']");
 		confirm();
 		await(() -> text("#jobs tr[data-key*='nightly'] td").get(1).contains("Started by user 'alice'"));
-	}
-
-	/** The browser also logs each response with a status other than 2xx. */
-	private void assertHasNoErrors() {
-		await(() -> !browser.findElements(By.cssSelector("#jobs button")).isEmpty());
-		// Only the login page of Spring Security requests the default icon.
-		assertThat(browser.manage().logs().get(LogType.BROWSER))
-			.filteredOn((entry) -> !entry.getMessage().contains("/favicon.ico"))
-			.isEmpty();
 	}
 
 	/**
@@ -522,6 +509,18 @@ class DashboardBrowserTests {
 
 	}
 
+	static class FrequentJob extends Unsecured {
+
+		private static final AtomicReference<CountDownLatch> END = new AtomicReference<>(new CountDownLatch(0));
+
+		@SingletonJob(name = "frequent")
+		@Scheduled(cron = "* * * * * *")
+		void run() throws InterruptedException {
+			END.get().await();
+		}
+
+	}
+
 	static class Workers extends Unsecured {
 
 		@SingletonWorker("failing")
@@ -533,55 +532,6 @@ class DashboardBrowserTests {
 		void poll() {
 		}
 
-	}
-
-	static class Unsecured extends EndpointTestApplication {
-
-		private final Set<String> requestMethods = ConcurrentHashMap.newKeySet();
-
-		@Bean
-		SecurityFilterChain permitAll(HttpSecurity http) throws Exception {
-			return http.csrf(CsrfConfigurer::disable)
-				.headers((headers) -> headers
-					.contentSecurityPolicy((policy) -> policy.policyDirectives("default-src 'self'")))
-				.build();
-		}
-
-		@EventListener
-		void onRequest(ServletRequestHandledEvent event) {
-			this.requestMethods.add(event.getMethod());
-		}
-
-	}
-
-	private void confirm() {
-		click("#confirm");
-	}
-
-	private void click(String selector) {
-		await(() -> !browser.findElements(By.cssSelector(selector)).isEmpty());
-		browser.findElement(By.cssSelector(selector)).click();
-	}
-
-	private void awaitRows(String... keys) {
-		await(() -> text("#locks .key").containsAll(List.of(keys)) && text("#locks .key").size() == keys.length);
-	}
-
-	@SuppressWarnings("unchecked")
-	private List<String> text(String selector) {
-		return (List<String>) browser
-			.executeScript("return [...document.querySelectorAll(arguments[0])].map((e) => e.innerText)", selector);
-	}
-
-	/** Polls slowly to leave CPU time for the browser. */
-	private static void await(Callable<Boolean> condition) {
-		Awaitility.await().pollInterval(Duration.ofMillis(100)).until(condition);
-	}
-
-	private void screenshot(String name, int width, int height) throws IOException {
-		browser.manage().window().setSize(new Dimension(width, height));
-		Path folder = Files.createDirectories(Path.of("target", "screenshots"));
-		Files.write(folder.resolve(name + ".png"), browser.getScreenshotAs(OutputType.BYTES));
 	}
 
 }
