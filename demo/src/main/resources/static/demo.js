@@ -20,8 +20,6 @@ const ACTIONS = [
 
 const find = (selector) => document.querySelector(selector);
 const url = (port, path) => `${location.protocol}//${location.hostname}:${port}${path}`;
-// A killed instance never responds, so failures are expected.
-const post = (port, path) => fetch(url(port, path), { method: 'POST' }).catch(() => {});
 const sleep = (millis) => new Promise((resolve) => setTimeout(resolve, millis));
 const toSeconds = (millis) => Math.max(0, Math.round(millis / 1000));
 const formatTime = (time) => new Date(time).toLocaleTimeString([], { hourCycle: 'h23' });
@@ -30,25 +28,71 @@ const defaultMessage = find('#message').textContent;
 const instances = [];
 const rejectedInvoices = new Set();
 let leader;
+// When the data that all instances share was last requested successfully.
+let updatedAt = 0;
 // The failover that this page has requested, until all servers have their new roles.
 let failover;
 
 const wasHeld = ({ detail }) => detail.endsWith('HELD');
 const isOnline = (instance) => instance.state === 'leader' || instance.state === 'follower';
-const firstOnline = () => instances.find(isOnline);
+const isAnyOnline = () => instances.some(isOnline);
+// Until its request times out, a paused instance counts as online, but it is not the latest to respond.
+const latestResponder = () => instances.reduce((a, b) => (b.respondedAt > a.respondedAt ? b : a));
 const currentMaster = () => find('#servers .master strong')?.textContent;
 const currentTerm = () => leader?.state === 'leader' ? leader.electedAt : undefined;
 const instanceName = (instanceId) => instances.find(({ id }) => instanceId.startsWith(`${id}-`))?.name;
 
-async function get(port, path) {
+async function send(method, port, path) {
 	const response = await fetch(url(port, path), {
+		method,
 		headers: { Accept: 'application/json' },
+		cache: 'no-store',
 		signal: AbortSignal.timeout(REQUEST_TIMEOUT),
 	});
 	if (!response.ok) {
 		throw new Error(`HTTP status ${response.status}`);
 	}
-	return response.json();
+	return response;
+}
+
+const get = async (port, path) => (await send('GET', port, path)).json();
+
+/**
+ * Sends an action to an instance that has just responded, because a paused one would perform it when it resumes.
+ * Returns why the action failed, or null if it succeeded.
+ */
+async function perform(path) {
+	const responder = await Promise.any(instances.map((instance) => get(instance.port, '/demo').then(() => instance)))
+		.catch(() => null);
+	if (!responder) {
+		return 'No instance is responding.';
+	}
+	try {
+		await send('POST', responder.port, path);
+		return null;
+	}
+	catch (error) {
+		return error.name === 'TimeoutError'
+			? `${responder.name} has not responded, and may still perform the action.`
+			: `The request to ${responder.name} failed. Try again in a few seconds.`;
+	}
+}
+
+/** Polls a resource that every instance provides, and calls renderUnknown while none of them does. */
+async function pollAnyInstance(path, render, renderUnknown) {
+	let renderedAt = Date.now();
+	for (;;) {
+		try {
+			render(await get(latestResponder().port, path));
+			renderedAt = Date.now();
+		}
+		catch {
+			if (!isAnyOnline() || Date.now() - renderedAt > REQUEST_TIMEOUT) {
+				renderUnknown();
+			}
+		}
+		await sleep(POLL_INTERVAL);
+	}
 }
 
 function append(parent, tag, text = '', className = '') {
@@ -75,7 +119,11 @@ function addInstance(port, index) {
 		button.onclick = async () => {
 			const clickedAt = Date.now();
 			showMessage(`${name} ${message}`);
-			await post(port, path);
+			if (label === 'Kill') {
+				instance.killedAt = clickedAt;
+			}
+			// A killed instance never responds, and a paused one only when it resumes.
+			await fetch(url(port, path), { method: 'POST' }).catch(() => {});
 			// Windows can take longer than REQUEST_TIMEOUT to refuse a connection, which polling would report as a pause.
 			if (label === 'Kill') {
 				setState(instance, 'killed', clickedAt);
@@ -88,10 +136,13 @@ function addInstance(port, index) {
 		id: `instance-${index + 1}`, name, port, header, status, buttons,
 		electionEvents: addEventList('#election-events', ELECTION_EVENT_ROWS),
 		lockEvents: addEventList('#lock-events', LOCK_EVENT_ROWS),
-		state: 'follower',
+		state: 'unknown',
 		since: Date.now(),
+		respondedAt: 0,
+		killedAt: 0,
 	};
 	instances.push(instance);
+	renderInstance(instance);
 	poll(instance);
 }
 
@@ -100,11 +151,14 @@ async function poll(instance) {
 		const requestedAt = Date.now();
 		try {
 			const demo = await get(instance.port, '/demo');
+			instance.respondedAt = Date.now();
 			setState(instance, demo.leader ? 'leader' : 'follower', requestedAt);
 			renderEvents(instance, demo.events);
-			if (instance === firstOnline()) {
+			if (requestedAt > updatedAt) {
+				updatedAt = requestedAt;
 				renderSummary(demo);
 				renderInvoices(demo);
+				renderBacklog(demo);
 			}
 		}
 		catch (error) {
@@ -112,6 +166,10 @@ async function poll(instance) {
 			setState(instance, error.name === 'TimeoutError' && instance.state !== 'killed' ? 'paused' : 'killed', requestedAt);
 		}
 		renderInstance(instance);
+		if (instances.every((each) => !isOnline(each) && each.state !== 'unknown')) {
+			showMessage('No instance is responding. Is the demo still running?');
+			find('#backlog').textContent = 'Invoices waiting: ?';
+		}
 		await sleep(POLL_INTERVAL);
 	}
 }
@@ -120,8 +178,9 @@ function setState(instance, state, since) {
 	if (state === instance.state) {
 		return;
 	}
-	if (!firstOnline()) {
+	if (!isAnyOnline()) {
 		showMessage(defaultMessage);
+		find('#switch-message').textContent = '';
 	}
 	else if (instance.state === 'killed' && state === 'follower') {
 		showMessage(`${instance.name} has restarted and rejoined the election.`);
@@ -140,12 +199,12 @@ function setState(instance, state, since) {
 
 function renderInstance(instance) {
 	const elapsed = toSeconds(Date.now() - instance.since);
-	const untilRestart = RESTART_DELAY_SECONDS - elapsed;
 	const [label, detail] = {
+		unknown: ['Connecting', '…'],
 		leader: ['Leader', ': importing orders'],
 		follower: ['Follower', ''],
 		paused: ['Paused', ` for ${elapsed} s`],
-		killed: untilRestart > 0 ? ['Killed', `, restarting in ${untilRestart} s`] : ['Starting', '…'],
+		killed: describeKilled(instance),
 	}[instance.state];
 	instance.header.className = instance.state;
 	instance.status.textContent = label;
@@ -154,9 +213,15 @@ function renderInstance(instance) {
 	for (const list of [instance.electionEvents, instance.lockEvents]) {
 		list.parentElement.classList.toggle('offline', !isOnline(instance));
 	}
-	if (!firstOnline()) {
-		showMessage('No instance is responding. Is the demo still running?');
+}
+
+/** Only a kill from this page has a known time, and only a running instance shows that the launcher is still there. */
+function describeKilled({ killedAt }) {
+	const untilRestart = RESTART_DELAY_SECONDS - toSeconds(Date.now() - killedAt);
+	if (untilRestart > 0) {
+		return ['Killed', `, restarting in ${untilRestart} s`];
 	}
+	return isAnyOnline() ? ['Down', ', waiting for its restart'] : ['Not responding', ''];
 }
 
 // Lifecycle events
@@ -221,11 +286,11 @@ function renderSummary({ store, dlockEnabled, duplicatesWithDlock, duplicatesWit
 	find('#switch').setAttribute('aria-checked', dlockEnabled);
 	find('#switch span').textContent = dlockEnabled ? 'dlock enabled' : 'dlock disabled';
 	find('#code').className = dlockEnabled ? '' : 'off';
-	find('#dashboard').href = url(firstOnline().port, '/actuator/dlock');
+	find('#dashboard').href = url(instances.find(isOnline).port, '/actuator/dlock');
 	find('#title').lastChild.textContent = dlockEnabled ? 'Each invoice is sent once.' : 'All of them send every invoice.';
 }
 
-function renderInvoices({ invoices, deliveries }) {
+function renderInvoices({ invoices, deliveries, waiting }) {
 	announceRejections(deliveries);
 	const body = find('#invoices');
 	for (const invoice of [...invoices].reverse()) {
@@ -233,25 +298,26 @@ function renderInvoices({ invoices, deliveries }) {
 		if (!row) {
 			row = document.createElement('tr');
 			row.id = `invoice-${invoice.id}`;
-			row.dataset.addedAt = Date.now();
 			append(append(row, 'th', `#${invoice.id}`), 'span');
 			instances.forEach(() => append(row, 'td'));
 			body.prepend(row);
 		}
-		renderDeliveries(row, invoice, deliveries.filter((delivery) => delivery.invoice === invoice.id));
+		const delay = waiting.find(({ id }) => id === invoice.id)?.delayMillis ?? 0;
+		renderDeliveries(row, invoice, deliveries.filter((delivery) => delivery.invoice === invoice.id), delay);
 	}
 	for (const row of [...body.rows].slice(invoices.length)) {
 		row.remove();
 	}
-	// Repeated beside the failover buttons, because the rows are out of view on a small screen.
-	const waiting = body.querySelectorAll('.waiting').length;
-	find('#backlog').textContent = `Invoices waiting: ${waiting}`;
-	find('#backlog').classList.toggle('nonzero', waiting > 0);
 }
 
-function renderDeliveries(row, invoice, deliveries) {
+function renderBacklog({ waiting }) {
+	find('#backlog').textContent = `Invoices waiting: ${waiting.length}`;
+	find('#backlog').classList.toggle('held-up', waiting.some(({ delayMillis }) => delayMillis >= DELAY_THRESHOLD));
+}
+
+function renderDeliveries(row, invoice, deliveries, delay) {
 	const sent = deliveries.filter(({ rejected }) => !rejected);
-	[row.className, row.cells[0].lastChild.textContent] = describeInvoice(invoice, sent, Date.now() - row.dataset.addedAt);
+	[row.className, row.cells[0].lastChild.textContent] = describeInvoice(invoice, sent, delay);
 	instances.forEach((instance, index) => {
 		const cell = row.cells[index + 1];
 		const own = deliveries.filter(({ sender }) => sender === instance.id);
@@ -273,14 +339,14 @@ function renderDeliveries(row, invoice, deliveries) {
 }
 
 /** Returns the class and the label of an invoice's row. */
-function describeInvoice({ customer }, sent, age) {
+function describeInvoice({ customer }, sent, delay) {
 	if (sent.filter(({ locked }) => locked).length > 1) {
 		return ['duplicated', 'dlock on'];
 	}
 	if (sent.length > 1) {
 		return ['unprotected', 'dlock off'];
 	}
-	return sent.length === 0 && age >= DELAY_THRESHOLD ? ['waiting', 'waiting'] : ['', customer];
+	return sent.length === 0 && delay >= DELAY_THRESHOLD ? ['waiting', 'waiting'] : ['', customer];
 }
 
 function describeOutcome(delivery, original) {
@@ -308,18 +374,12 @@ function announceRejections(deliveries) {
 
 // Redis
 
-async function pollRedis() {
-	find('#redis').hidden = false;
-	for (;;) {
-		try {
-			renderRedis(await get(firstOnline().port, '/demo/redis'));
-		}
-		catch {
-			// The instance is unavailable, so the next poll uses another one.
-			enableRedisActions(false);
-		}
-		await sleep(POLL_INTERVAL);
+function renderUnknownRedis() {
+	for (const card of find('#servers').children) {
+		card.className = 'unknown';
+		card.lastChild.textContent = 'Unknown';
 	}
+	enableRedisActions(false);
 }
 
 function renderRedis({ servers, ready }) {
@@ -370,9 +430,9 @@ async function requestFailover(path, message) {
 	failover = { from: currentMaster(), term: currentTerm(), requestedAt: Date.now() };
 	enableRedisActions(false);
 	showRedisMessage(`${failover.from} ${message}`);
-	const response = await post(firstOnline().port, path);
-	if (!response?.ok) {
-		showRedisMessage('The failover could not be started. Try again in a few seconds.');
+	const failure = await perform(path);
+	if (failure) {
+		showRedisMessage(`The failover was not confirmed. ${failure}`);
 		failover = null;
 	}
 }
@@ -390,22 +450,20 @@ function showRedisMessage(text) {
 
 // Report job
 
-async function pollReport() {
-	for (;;) {
-		try {
-			renderReport(await get(firstOnline().port, '/actuator/dlock/jobs'));
-		}
-		catch {
-			// The instance or the store is unavailable, so the last known state stays visible.
-		}
-		await sleep(POLL_INTERVAL);
-	}
+function renderUnknownReport() {
+	find('#report').textContent = 'The status of the report job is unknown.';
 }
 
 /** Describes the latest report, which has several attempts if an instance was killed. */
 function renderReport({ jobs }) {
-	const executions = jobs.find(({ key }) => key === 'billing-report').executions ?? [];
-	if (executions.length > 0) {
+	const { executions } = jobs.find(({ key }) => key === 'billing-report');
+	if (!executions) {
+		renderUnknownReport();
+	}
+	else if (executions.length === 0) {
+		find('#report').textContent = 'The report job has not run yet.';
+	}
+	else {
 		const { scheduledTime } = executions[0];
 		const attempts = executions.filter((execution) => execution.scheduledTime === scheduledTime).reverse();
 		find('#report').textContent = `Report job at ${formatTime(scheduledTime)}: ${attempts.map(describeAttempt).join(', ')}.`;
@@ -414,15 +472,22 @@ function renderReport({ jobs }) {
 
 function describeAttempt({ instanceId, status }, index) {
 	const name = instanceName(instanceId) ?? instanceId;
+	if (status === 'RUNNING' && !instances.some((instance) => instance.name === name && isOnline(instance))) {
+		return `started on ${name} (not responding)`;
+	}
 	if (status === 'RUNNING') {
 		return `${index === 0 ? 'running' : 'retrying'} on ${name}`;
+	}
+	if (status === 'LOST') {
+		return `started on ${name} (outcome lost)`;
 	}
 	return `${status === 'SUCCEEDED' ? 'completed' : 'interrupted'} on ${name}`;
 }
 
-find('#switch').onclick = () => {
+find('#switch').onclick = async () => {
 	const enabled = find('#switch').getAttribute('aria-checked') !== 'true';
-	post(firstOnline().port, `/demo/dlock?enabled=${enabled}`);
+	find('#switch-message').textContent = '';
+	find('#switch-message').textContent = await perform(`/demo/dlock?enabled=${enabled}`) ?? '';
 };
 
 find('#failover').onclick = () => requestFailover('/demo/redis/failover', 'is being replaced by a replica…');
@@ -431,8 +496,9 @@ find('#kill-master').onclick = () => requestFailover('/demo/redis/kill', 'was ki
 fetch('/demo').then((response) => response.json()).then(({ ports, sentinel }) => {
 	find('#title').firstChild.textContent = ports.length === 1 ? 'One instance.' : 'Three instances.';
 	ports.forEach(addInstance);
-	pollReport();
+	pollAnyInstance('/actuator/dlock/jobs', renderReport, renderUnknownReport);
 	if (sentinel) {
-		pollRedis();
+		find('#redis').hidden = false;
+		pollAnyInstance('/demo/redis', renderRedis, renderUnknownRedis);
 	}
 });

@@ -75,7 +75,7 @@ class DemoController {
 		Duplicates duplicates = countDuplicates();
 		return new State(this.ports, this.store, this.sentinel, this.dlockSwitch.isEnabled(), leader,
 				duplicates.locked(), duplicates.total() - duplicates.locked(), latest, findDeliveries(latest),
-				this.events.getEntries());
+				findWaitingInvoices(), this.events.getEntries());
 	}
 
 	private List<Invoice> findLatestInvoices() {
@@ -83,6 +83,13 @@ class DemoController {
 			.param(VISIBLE_INVOICES)
 			.query(Invoice.class)
 			.list();
+	}
+
+	private List<WaitingInvoice> findWaitingInvoices() {
+		String sql = """
+				SELECT id, DATEDIFF(MILLISECOND, created_at, CURRENT_TIMESTAMP) AS delay_millis
+				FROM invoice WHERE id NOT IN (SELECT invoice FROM outbox)""";
+		return this.jdbc.sql(sql).query(WaitingInvoice.class).list();
 	}
 
 	private List<Delivery> findDeliveries(List<Invoice> invoices) {
@@ -143,11 +150,21 @@ class DemoController {
 	 * @param invoices the latest invoices
 	 * @param deliveries the attempts to send those invoices, oldest first, and all
 	 * rejected attempts
+	 * @param waiting all invoices that have not been sent
 	 * @param events the recent lifecycle events of this instance
 	 */
 	record State(List<Integer> ports, String store, boolean sentinel, boolean dlockEnabled, boolean leader,
 			int duplicatesWithDlock, int duplicatesWithoutDlock, List<Invoice> invoices, List<Delivery> deliveries,
-			List<LockEventRecorder.Entry> events) {
+			List<WaitingInvoice> waiting, List<LockEventRecorder.Entry> events) {
+	}
+
+	/**
+	 * An invoice that has not been sent.
+	 *
+	 * @param id the invoice number
+	 * @param delayMillis how long the invoice has been waiting
+	 */
+	record WaitingInvoice(long id, long delayMillis) {
 	}
 
 	/**
