@@ -77,6 +77,14 @@ final class CompletionQueue implements Executor {
 		backlog.forEach(this::execute);
 	}
 
+	/** See {@link HeapRecovery}. The check also replaces threads that never started. */
+	void repair() {
+		synchronized (this) {
+			this.checkScheduled = false;
+		}
+		scheduleCheck();
+	}
+
 	private synchronized boolean reserveThreadOrEnqueue(Runnable task) {
 		if (this.activeThreads < this.threadLimit || this.unlimited) {
 			this.activeThreads++;
