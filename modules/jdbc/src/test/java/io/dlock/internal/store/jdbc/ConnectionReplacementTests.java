@@ -17,6 +17,8 @@ import io.dlock.Lease;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.sql.SchemaInitializationMode;
+import io.dlock.internal.sql.SqlErrors;
+import io.dlock.internal.store.RecordingListener;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.SchemaScripts;
@@ -31,6 +33,8 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
@@ -38,6 +42,8 @@ import org.springframework.jdbc.datasource.AbstractDataSource;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatException;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 import static org.mockito.Mockito.mock;
 
@@ -451,22 +457,98 @@ class ConnectionReplacementTests {
 
 	}
 
+	/** The user {@code dlock} has all privileges, which exempt it from read_only. */
+	abstract static class InMySqlOrMariaDb extends InDatabase {
+
+		InMySqlOrMariaDb(String kind) {
+			super(kind, "SET GLOBAL read_only = ON", "SET GLOBAL read_only = OFF");
+		}
+
+		@Test
+		void privilegedUserLeavesAReadOnlyFormerPrimary() throws InterruptedException {
+			Route route = new Route(this.first, "dlock");
+			DefaultLockRegistry locks = start(route, LONG_LIFETIME);
+			Lease held = locks.obtain("held").acquire();
+			route.server = this.second;
+			this.first.execute("SET GLOBAL read_only = ON");
+			try {
+				await().ignoreExceptions().until(() -> locks.obtain("new").tryCall(() -> true).isPresent());
+				assertThat(this.first.queryForInt("SELECT COUNT(*) FROM dlock_locks WHERE name = 'new'")).isZero();
+				assertRenewed(held, this.second);
+			}
+			finally {
+				this.first.execute("SET GLOBAL read_only = OFF");
+			}
+		}
+
+		@Test
+		void privilegedUserDoesNotConnectToAReplica() throws SQLException {
+			this.second.execute("SET GLOBAL read_only = ON");
+			try (Connection connection = this.second.connect()) {
+				assertThatException()
+					.isThrownBy(() -> new LockTable(connection, "dlock_locks", "app", new RecordingListener()))
+					.withMessageContaining("read_only");
+			}
+			finally {
+				this.second.execute("SET GLOBAL read_only = OFF");
+			}
+		}
+
+		/** Each driver reports another SQL state, if any. */
+		void assertLoginIsRejected(String user, String password) {
+			for (String driver : List.of("mysql", "mariadb")) {
+				String url = this.first.url().replaceFirst("mysql|mariadb", driver).replaceFirst("\\?.*", "")
+						+ "?allowPublicKeyRetrieval=true";
+				Throwable failure = catchThrowable(() -> {
+					try (Connection connection = DriverManager.getConnection(url, user, password)) {
+						new LockTable(connection, "dlock_locks", "app", new RecordingListener()).close();
+					}
+				});
+				assertThat(failure).as("%s with the driver of %s", user, driver)
+					.matches(SqlErrors::isConnectionRejected)
+					.matches(SqlErrors::isAuthenticationFailure);
+			}
+		}
+
+		@ParameterizedTest
+		@ValueSource(strings = { "ACCOUNT LOCK", "PASSWORD EXPIRE" })
+		void unusableAccountCountsAsARejectedLogin(String state) {
+			this.first.execute("DROP USER IF EXISTS unusable", "CREATE USER unusable IDENTIFIED BY 'secret' " + state,
+					"GRANT ALL ON test.* TO unusable");
+			assertLoginIsRejected("unusable", "secret");
+		}
+
+	}
+
 	@Nested
 	@EnabledIf(value = "io.dlock.testing.DatabaseServer#hasMariaDb", disabledReason = "MariaDB is not installed")
-	class InMariaDb extends InDatabase {
+	class InMariaDb extends InMySqlOrMariaDb {
 
 		InMariaDb() {
-			super("mariadb", "SET GLOBAL read_only = ON", "SET GLOBAL read_only = OFF");
+			super("mariadb");
+		}
+
+		@Test
+		void blockedAccountCountsAsARejectedLogin() {
+			this.first.execute("CREATE USER blocked IDENTIFIED BY 'secret'", "SET GLOBAL max_password_errors = 1");
+			assertLoginIsRejected("blocked", "wrong");
 		}
 
 	}
 
 	@Nested
 	@EnabledIf(value = "io.dlock.testing.DatabaseServer#hasMySql", disabledReason = "MySQL is not installed")
-	class InMySql extends InDatabase {
+	class InMySql extends InMySqlOrMariaDb {
 
 		InMySql() {
-			super("mysql", "SET GLOBAL read_only = ON", "SET GLOBAL read_only = OFF");
+			super("mysql");
+		}
+
+		@Test
+		void blockedAccountCountsAsARejectedLogin() {
+			this.first
+				.execute("CREATE USER blocked IDENTIFIED BY 'secret' FAILED_LOGIN_ATTEMPTS 1 PASSWORD_LOCK_TIME 1");
+			assertLoginIsRejected("blocked", "wrong");
 		}
 
 	}
