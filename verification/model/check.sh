@@ -159,24 +159,28 @@ holds  push-shared-failover "-DPUSHES -DLIMITS=90 -DEND=3 -DIDS=1 -DTTL=3 -DFAIL
 
 # With Sentinel, a partition leaves two writable masters, and grants and renewals need confirmation.
 model=partition.pml
-holds   partition "-DSENTINELS=3"
+holds   partition "-DSENTINELS=3 -DGRANTS=2"
 reaches both-masters
-reaches handover
 reaches renewal-by-replica
+reaches partial-renewal
 reaches restored-grant
 breaks  confirmed-grant 12
-breaks  confirmed-handover 12
 breaks  confirmed-renewal 12
+breaks  every-replica 12
+breaks  excused-replicas 12
+breaks  heard-master 12
+breaks  half-of-sentinels 12
+breaks  partial-renewal 12
 breaks  later-wait 12
 breaks  later-poll 12
-breaks  half-of-sentinels 12
 breaks  same-master 12
 fails   two-steps 12
-fails   lagging-replica 12
-fails   isolated-replica 12
 fails   lagging-sentinels 12
-holds   partition-two-sentinels "-DSENTINELS=2"
-holds   partition-four-sentinels "-DSENTINELS=4"
+holds   partition-handover "-DEND=3 -DGRANTS=3"
+reaches handover
+breaks  confirmed-handover 12
+holds   partition-two-sentinels "-DSENTINELS=2 -DEND=3 -DGRANTS=2"
+holds   partition-five-sentinels "-DSENTINELS=5 -DEND=3 -DGRANTS=2"
 
 ((runs > 0)) || { echo "No configuration or rule matches '$only'" && exit 1; }
 ((unexpected == 0)) && echo "All as expected" || echo "$unexpected unexpected results"

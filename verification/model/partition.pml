@@ -1,7 +1,8 @@
 /*
  * A Spin model of the confirmation of grants and renewals with Sentinel. README.md describes how to run it and what it assumes.
  *
- * Two instances contend for one lock. The network splits, the sentinels promote the replica, and the former master stays writable.
+ * Two instances contend for one lock on a master with two replicas. Replicas fail, or the network splits or blocks Redis's port.
+ * The sentinels then promote a replica, and the former master stays writable.
  * Each option of the loop at the end is one atomic step, and any enabled step can be next.
  *
  * A WITHOUT_... macro removes one rule, and a WITH_... macro adds a fault that confirmation does not cover. Spin must then find
@@ -13,13 +14,16 @@
 #define SENTINELS 3
 #endif
 #ifndef END
-#define END 3               /* the last tick; the first is 1 */
+#define END 5               /* the last tick; the first is 1 */
 #endif
-#define TTL    2            /* in ticks of the clock */
+#ifndef GRANTS
 #define GRANTS 3
+#endif
+#define TTL    3            /* in ticks of the clock */
+#define GRACE  2
 
 #define OLD 0               /* the first master */
-#define NEW 1               /* its replica, until that is promoted */
+#define NEW 1               /* the replica that is promoted */
 
 byte now = 1;
 
@@ -27,16 +31,20 @@ byte now = 1;
 byte lock[2], lockExpires[2], fence[2];
 byte newestToken;
 
-/* The partition has a near side with the old master and the first nearSentinels sentinels, and a far side with all other servers.
-   A failover needs a majority of the sentinels, so only partitions whose far side has one are of interest. */
-mtype = { INTACT, SPLIT, HEALED, NEAR, FAR, BOTH };
+/* The partition has a near side with the old master and the first nearSentinels sentinels, and a far side with the replica that is
+   promoted. A failover needs a majority of the sentinels, so only partitions whose far side has one are of interest. */
+mtype = { INTACT, SPLIT, HEALED, NEAR, FAR, BOTH, DOWN };
 mtype network = INTACT;
 byte nearSentinels;
+bool isOnlyPortBlocked;     /* the sentinels' ports stay open */
 mtype side[2] = BOTH;       /* the servers that each instance can reach */
+mtype otherReplica = FAR;   /* NEAR, FAR or DOWN. It is never promoted, so it needs no data */
+bool isOutOfSync;           /* the first replica has lost its link to the master, but can still be promoted */
 
 /* The failover */
 bool isPromoted, hasGraceEnded;
 byte informed;              /* the number of sentinels that name the new master, counted from the last */
+byte announcedAt;           /* when a majority first did so */
 
 /* The instances */
 mtype = { NONE, QUEUED, GRANT, HANDOVER, RENEWAL };
@@ -46,7 +54,10 @@ bool mustRestore[2];                      /* the lease has not been renewed on t
 mtype pending[2] = NONE;                  /* the request that waits for the lock, or the write that waits for its confirmation */
 byte pendingToken[2], sentAt[2];
 bool isAcknowledged[2];                   /* a WAIT has succeeded */
-byte namedBy[2];                          /* the sentinels that have named the instance's master, as bits */
+bool isNamed[2];                          /* half of the sentinels have named the instance's master */
+byte inSync[2] = 2;                       /* the replicas that must acknowledge a write */
+byte fewestAcks[2] = 2;                   /* less than inSync during a shortfall */
+bool isVouchedFor[2];                     /* half of the sentinels have heard from the old master */
 
 /* Ghost state, used only by the goals */
 #ifdef GOAL_BOTH_MASTERS
@@ -61,23 +72,54 @@ bool hadLease;                            /* instance 0 had a valid lease from t
 #define IS_WRITTEN(n)      (pending[n] != NONE && pending[n] != QUEUED)
 #define REACHES(n, near)   (side[n] == BOTH || (side[n] == NEAR) == (near))
 #define IS_CONNECTED(n)    REACHES(n, master[n] == OLD)
-#define IS_REPLICATING     (network != SPLIT && !isPromoted)
-#define HAS(bits, s)       ((bits) >> (s) & 1)
-#define COUNT(bits)        (HAS(bits, 0) + HAS(bits, 1) + HAS(bits, 2) + HAS(bits, 3))
-#define NAMED_BY(s)        ((s) + informed >= SENTINELS -> NEW : OLD)
+#define IS_REPLICATING     (network != SPLIT && !isPromoted && !isOutOfSync)
+#define ACKS               (IS_REPLICATING + (otherReplica == NEAR || otherReplica == FAR && network != SPLIT))
+#define HAS_SHORTFALL(n)   (fewestAcks[n] < inSync[n])
+#define POLLS(n, near)     (isOnlyPortBlocked || REACHES(n, near))
 #define IS_MAJORITY(count) (2 * (count) > SENTINELS)
 #define HAS_FOLLOWED(n)    (side[n] == NEAR || master[n] == NEW && !(VALID(n) && mustRestore[n]))
 
 /* ============================================================== Confirmation */
 
-/* Rule: half of the sentinels confirm a write, because every majority that can start a failover includes one of them. */
-#ifdef WITHOUT_HALF_OF_SENTINELS
-#define IS_NAMED(n)  (namedBy[n] != 0)
+/* The sentinels that name the old master, and those that also hear from it, as far as an instance can poll them */
+#define NEAR_ONES(n)  (POLLS(n, true) -> nearSentinels : 0)
+#define NAMING(n)     (NEAR_ONES(n) + (POLLS(n, false) -> SENTINELS - nearSentinels - informed : 0))
+/* Rule: a sentinel vouches for the master only if it hears from it. */
+#ifdef WITHOUT_HEARD_MASTER
+#define VOUCHING(n)   NAMING(n)
 #else
-#define IS_NAMED(n)  (2 * COUNT(namedBy[n]) >= SENTINELS)
+#define VOUCHING(n)   (network == SPLIT -> NEAR_ONES(n) : NAMING(n))
 #endif
 
-/* Rule: a grant, a grant by notification and a renewal each count only when a replica or the sentinels have confirmed them. */
+/* Rule: it takes half of the sentinels, because every majority that can start a failover includes one of them. */
+#ifdef WITHOUT_HALF_OF_SENTINELS
+#define SUFFICE(count)  ((count) > 0)
+#else
+#define SUFFICE(count)  (2 * (count) >= SENTINELS)
+#endif
+
+/* Rule: every replica that is in sync must acknowledge, because any of them can be promoted. */
+#ifdef WITHOUT_EVERY_REPLICA
+#define REQUIRED_ACKS(n)  1
+#else
+#define REQUIRED_ACKS(n)  (inSync[n] -> inSync[n] : 1)
+#endif
+
+/* Rule: the sentinels stand in only when all replicas have been excused. */
+#ifdef WITHOUT_EXCUSED_REPLICAS
+#define SENTINELS_STAND_IN(n)  isNamed[n]
+#else
+#define SENTINELS_STAND_IN(n)  (isNamed[n] && inSync[n] == 0)
+#endif
+
+/* Rule: until then, they extend a lease only for the grace period. */
+#ifdef WITHOUT_PARTIAL_RENEWAL
+#define PARTIAL_TTL  TTL
+#else
+#define PARTIAL_TTL  GRACE
+#endif
+
+/* Rule: a grant, a grant by notification and a renewal each count only when they have been confirmed. */
 #if defined(WITHOUT_CONFIRMED_GRANT)
 #define EXEMPT  GRANT
 #elif defined(WITHOUT_CONFIRMED_HANDOVER)
@@ -87,22 +129,24 @@ bool hadLease;                            /* instance 0 had a valid lease from t
 #else
 #define EXEMPT  NONE
 #endif
-#define IS_CONFIRMED(n)  (IS_WRITTEN(n) && (isAcknowledged[n] || IS_NAMED(n) || pending[n] == EXEMPT))
+#define IS_CONFIRMED(n)  (IS_WRITTEN(n) && (isAcknowledged[n] || SENTINELS_STAND_IN(n) || pending[n] == EXEMPT))
 
-/* Rule: only a WAIT or a poll that is sent after the write confirms it. Otherwise, a response that is still under way counts too. */
+/* Rule: only a WAIT that is sent after the write confirms it. Otherwise, a response that is still under way counts too. */
 #ifdef WITHOUT_LATER_WAIT
 #define WAIT_COUNTS(n)  true
 #else
 #define WAIT_COUNTS(n)  (IS_WRITTEN(n) && !IS_CONFIRMED(n))
 #endif
+
+/* Rule: only what the sentinels hear after the replicas have fallen silent excuses them. */
 #ifdef WITHOUT_LATER_POLL
-#define POLL_COUNTS(n)  true
+#define VOUCH_COUNTS(n)  true
 #else
-#define POLL_COUNTS(n)  (IS_WRITTEN(n) && !IS_CONFIRMED(n))
+#define VOUCH_COUNTS(n)  HAS_SHORTFALL(n)
 #endif
 
 inline end_request(n) {
-  pending[n] = NONE; pendingToken[n] = 0; sentAt[n] = 0; isAcknowledged[n] = false; namedBy[n] = 0
+  pending[n] = NONE; pendingToken[n] = 0; sentAt[n] = 0; isAcknowledged[n] = false; isNamed[n] = false
 }
 
 inline end_lease(n) {
@@ -110,11 +154,14 @@ inline end_lease(n) {
 }
 
 /* Starts or extends the lease. This step can be arbitrarily late, which stands for slow responses. */
-inline use_write(n) {
+inline use_write(n, duration) {
   printf("@%d instance %d accepts its %e\n", now, n, pending[n]);
   if
-  :: now < sentAt[n] + TTL && (pending[n] != RENEWAL || VALID(n)) ->
-     token[n] = pendingToken[n]; validUntil[n] = sentAt[n] + TTL;
+  :: validUntil[n] <= sentAt[n] + duration && now < sentAt[n] + duration && (pending[n] != RENEWAL || VALID(n)) ->
+#ifdef GOAL_PARTIAL_RENEWAL
+     GOAL(duration < TTL && validUntil[n] < sentAt[n] + duration && isOnlyPortBlocked);
+#endif
+     token[n] = pendingToken[n]; validUntil[n] = sentAt[n] + duration;
 #ifdef GOAL_BOTH_MASTERS
      GOAL(hadLease && side[0] == NEAR && n == 1 && master[n] == NEW && pending[n] == GRANT);
 #endif
@@ -122,7 +169,7 @@ inline use_write(n) {
      GOAL(pending[n] == HANDOVER);
 #endif
 #ifdef GOAL_RENEWAL_BY_REPLICA
-     GOAL(pending[n] == RENEWAL && master[n] == OLD && !namedBy[n]);
+     GOAL(pending[n] == RENEWAL && master[n] == OLD && isAcknowledged[n]);
 #endif
      PROPERTY(12, !VALID(1 - n))
   :: else
@@ -135,37 +182,39 @@ inline replicate() {
 }
 
 /* The new master never fails, so its replicas need no state. */
-#ifdef WITH_ISOLATED_REPLICA
-#define HAS_REPLICA(n)  true
-#else
-#define HAS_REPLICA(n)  (master[n] == NEW || IS_REPLICATING)
-#endif
-
-inline wait_for_replica(n) {
-  printf("@%d a replica acknowledges the WAIT of instance %d\n", now, n);
+inline wait_for_replicas(n) {
   if :: IS_REPLICATING -> replicate() :: else fi;
-  isAcknowledged[n] = true
+  if
+  :: master[n] == NEW || ACKS >= REQUIRED_ACKS(n) ->
+     printf("@%d the replicas acknowledge the WAIT of instance %d\n", now, n);
+     isAcknowledged[n] = true; fewestAcks[n] = inSync[n]; isVouchedFor[n] = false
+  :: else ->
+     printf("@%d only %d replicas acknowledge the WAIT of instance %d\n", now, ACKS, n);
+     if
+     :: n == 0 && ACKS < fewestAcks[n] ->
+        fewestAcks[n] = ACKS;
+#ifndef WITHOUT_LATER_POLL
+        isVouchedFor[n] = false
+#endif
+     :: else
+     fi
+  fi
 }
 
-inline poll(n, s) {
-  if
-  :: NAMED_BY(s) == master[n] && POLL_COUNTS(n) ->
-     printf("@%d sentinel %d names the master of instance %d\n", now, s, n);
-#ifndef WITH_LAGGING_REPLICA
-     if :: IS_REPLICATING -> replicate() :: else fi;
-#endif
-     namedBy[n] = namedBy[n] | 1 << s
-  :: NAMED_BY(s) > master[n] ->
-     printf("@%d instance %d switches to the new master\n", now, n);
-     master[n] = NEW; mustRestore[n] = VALID(n);
-     /* Rule: a write is confirmed only on the connections that sent it, so the new master confirms nothing for the old one. */
+inline excuse_replicas(n) {
+  printf("@%d instance %d now requires %d replicas\n", now, n, fewestAcks[n]);
+  inSync[n] = fewestAcks[n]; isVouchedFor[n] = false
+}
+
+inline follow(n) {
+  printf("@%d instance %d switches to the new master\n", now, n);
+  master[n] = NEW; mustRestore[n] = VALID(n); inSync[n] = 0; fewestAcks[n] = 0; isVouchedFor[n] = false;
+  /* Rule: a write is confirmed only on the connections that sent it, so the new master confirms nothing for the old one. */
 #ifdef WITHOUT_SAME_MASTER
-     isAcknowledged[n] = false; namedBy[n] = 0
+  isAcknowledged[n] = false; isNamed[n] = false
 #else
-     end_request(n)
+  end_request(n)
 #endif
-  :: else
-  fi
 }
 
 /* ============================================================== The scripts */
@@ -228,40 +277,53 @@ inline expire(x) {
 #define IS_ANNOUNCING  (informed && !IS_MAJORITY(informed))
 #endif
 
-#define SENTINEL_STEPS(s) \
-  :: d_step { s < SENTINELS && REACHES(0, s < nearSentinels) -> poll(0, s) } \
-  :: d_step { s < SENTINELS && REACHES(1, s < nearSentinels) -> poll(1, s) }
+/* An instance is not cut off from a replica that has already fallen out of sync. */
+#ifdef WITH_TWO_STEPS
+#define MAY_ISOLATE  true
+#else
+#define MAY_ISOLATE  (!isOutOfSync)
+#endif
 
 #define INSTANCE_STEPS(n) \
   :: d_step { IS_CONNECTED(n) && pending[n] == NONE && !VALID(n) && newestToken < GRANTS && (master[n] == OLD || hasGraceEnded) -> acquire(n) } \
   :: d_step { IS_CONNECTED(n) && pending[n] == NONE && VALID(n) -> renew(n) } \
   :: d_step { IS_CONNECTED(n) && pending[n] == NONE && VALID(n) -> release(n) } \
-  :: d_step { IS_CONNECTED(n) && WAIT_COUNTS(n) && HAS_REPLICA(n) -> wait_for_replica(n) } \
-  :: d_step { IS_CONFIRMED(n) -> use_write(n) } \
+  :: d_step { IS_CONNECTED(n) && WAIT_COUNTS(n) -> wait_for_replicas(n) } \
+  :: d_step { master[n] == OLD && informed && POLLS(n, false) -> follow(n) } \
+  :: d_step { IS_CONFIRMED(n) -> use_write(n, TTL) } \
   :: d_step { pending[n] != NONE && !IS_CONFIRMED(n) -> printf("@%d the request of instance %d times out\n", now, n); end_request(n) }
+
+/* Only instance 0 can be cut off, so the other one need not consult the sentinels. */
+#define WITNESS_STEPS(n) \
+  :: d_step { master[n] == OLD && IS_WRITTEN(n) && SUFFICE(NAMING(n)) -> isNamed[n] = true; printf("@%d the sentinels name the master of instance %d\n", now, n) } \
+  :: d_step { master[n] == OLD && VOUCH_COUNTS(n) && SUFFICE(VOUCHING(n)) -> isVouchedFor[n] = true; printf("@%d the sentinels vouch to instance %d\n", now, n) } \
+  :: d_step { HAS_SHORTFALL(n) && isVouchedFor[n] -> excuse_replicas(n) } \
+  :: d_step { pending[n] == RENEWAL && isNamed[n] && !IS_CONFIRMED(n) -> use_write(n, PARTIAL_TTL) }
 
 active proctype system() {
   do
   INSTANCE_STEPS(0)
   INSTANCE_STEPS(1)
-  SENTINEL_STEPS(0)
-  SENTINEL_STEPS(1)
-  SENTINEL_STEPS(2)
-  SENTINEL_STEPS(3)
+  WITNESS_STEPS(0)
   :: d_step { now < END && !IS_ANNOUNCING -> now++; expire(0); expire(1) }
   :: d_step { IS_REPLICATING -> replicate() }
+  :: d_step { network == INTACT && otherReplica == FAR -> otherReplica = DOWN; printf("@%d the other replica fails\n", now) }
+  :: d_step { network == INTACT && !isOutOfSync -> isOutOfSync = true; printf("@%d the first replica falls out of sync\n", now) }
   /* If both instances still reach all servers, this also stands for a planned failover, or a crash of the master. */
   :: atomic {
        network == INTACT -> network = SPLIT;
        do :: IS_MAJORITY(SENTINELS - nearSentinels - 1) -> nearSentinels++ :: break od;
-       if :: side[0] = NEAR :: side[0] = FAR :: skip fi;
+       if :: otherReplica == FAR -> otherReplica = NEAR :: skip fi;
+       if
+       :: MAY_ISOLATE -> side[0] = NEAR; if :: isOnlyPortBlocked = true :: skip fi
+       :: side[0] = FAR
+       :: skip
+       fi;
        if :: side[1] = FAR :: skip fi;
-       printf("@%d the network splits: %d sentinels are near, instance 0 reaches %e, instance 1 %e\n", now, nearSentinels, side[0], side[1])
+       printf("@%d the network splits: %d sentinels are near, the other replica is %e, instance 0 reaches %e, instance 1 %e, only the port is blocked: %d\n",
+              now, nearSentinels, otherReplica, side[0], side[1], isOnlyPortBlocked)
      }
-#ifdef WITH_TWO_STEPS
-  :: d_step { network == SPLIT && side[0] == BOTH && master[0] == OLD -> side[0] = NEAR; printf("@%d instance 0 loses the far side\n", now) }
-#endif
-  :: d_step { network == SPLIT && isPromoted -> network = HEALED; side[0] = BOTH; side[1] = BOTH; printf("@%d the network heals\n", now) }
+  :: d_step { network == SPLIT && isPromoted -> network = HEALED; side[0] = BOTH; side[1] = BOTH; isOnlyPortBlocked = false; otherReplica = (otherReplica == DOWN -> DOWN : FAR); printf("@%d the network heals\n", now) }
   :: d_step {
        network == SPLIT && !isPromoted ->
 #ifdef GOAL_BOTH_MASTERS
@@ -269,11 +331,11 @@ active proctype system() {
 #endif
        isPromoted = true; printf("@%d the replica is promoted\n", now)
      }
-  :: d_step { isPromoted && informed < SENTINELS - nearSentinels -> informed++ }
+  :: d_step { isPromoted && informed < SENTINELS - nearSentinels -> informed++; if :: !announcedAt && IS_MAJORITY(informed) -> announcedAt = now :: else fi }
   /* The grace period is assumed to be long enough for the far sentinels, and for every instance that reaches them. */
   :: d_step {
-       !hasGraceEnded && IS_MAJORITY(informed) && HAS_FOLLOWED(0) && HAS_FOLLOWED(1) ->
-       hasGraceEnded = true; printf("@%d the grace period ends\n", now)
+       !hasGraceEnded && announcedAt && now >= announcedAt + GRACE && HAS_FOLLOWED(0) && HAS_FOLLOWED(1) ->
+       hasGraceEnded = true; announcedAt = 1; printf("@%d the grace period ends\n", now)
      }
   od
 }

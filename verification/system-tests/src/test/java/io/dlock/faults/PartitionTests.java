@@ -197,7 +197,7 @@ class PartitionTests {
 
 	}
 
-	/** The sentinels confirm a lock that the replicas never receive. */
+	/** The replicas are excused, and are then promoted without the latest locks. */
 	static class TwoSteps implements Scenario {
 
 		@Override

@@ -1,6 +1,7 @@
 package io.dlock.internal.store.redis;
 
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
@@ -60,11 +61,7 @@ final class EpochReader {
 	}
 
 	private static String field(String info, String name) {
-		return info.lines()
-			.filter((line) -> line.startsWith(name + ":"))
-			.map((line) -> line.substring(name.length() + 1))
-			.findFirst()
-			.orElse("");
+		return Objects.requireNonNullElse(RedisDiagnostics.infoField(info, name), "");
 	}
 
 	/** Discards the epochs, because a master may have restarted. */

@@ -25,7 +25,7 @@ import org.springframework.data.redis.core.script.DigestUtils;
  */
 enum LockScript {
 
-	ACQUIRE, RELEASE, RENEW, RESTORE, REVOKE, DESCRIBE, FIND_GRANTS, PUBLISH;
+	ACQUIRE, RELEASE, RENEW, RESTORE, REVOKE, DESCRIBE, FIND_GRANTS, PUBLISH, MARK;
 
 	private static final String INCLUDE_DIRECTIVE = "--#include ";
 

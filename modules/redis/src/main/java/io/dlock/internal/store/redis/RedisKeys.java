@@ -25,6 +25,13 @@ record RedisKeys(String prefix) {
 		return lock(name) + MEMBERS;
 	}
 
+	/**
+	 * Returns a key that exists only within {@code mark.lua}. The tag selects its slot.
+	 */
+	String marker(int tag) {
+		return lock(Integer.toString(tag)) + ":marker";
+	}
+
 	/** Returns all keys of a lock, in the order that the scripts expect. */
 	String[] all(String name) {
 		String lock = lock(name);

@@ -8,7 +8,7 @@ import io.dlock.internal.store.RenewResult;
 
 /**
  * Holds back the grants and renewals of a master until they are confirmed, as the
- * {@link ConfirmationMode} requires. Each result fails if the confirmation does not
+ * {@link ConfirmationSettings} require. Each result fails if the confirmation does not
  * arrive in time. The default methods confirm immediately. Implementations are
  * thread-safe.
  */

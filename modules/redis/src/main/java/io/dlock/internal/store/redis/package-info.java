@@ -10,10 +10,9 @@
  * <li>{@code FailoverCoordinator} follows the master that the {@code sentinel} package
  * reports. {@code docs/internals/design.md} describes the steps of such a failover. In
  * Redis Cluster, {@code ClusterConnections} handles failovers instead.
- * <li>{@code ConfirmationMode} selects the {@code WriteBarrier} that confirms grants and
- * renewals. {@code ConfirmationBarrier} keeps a Sentinel master that is cut off from
+ * <li>{@code ConfirmationBarrier} keeps a Sentinel or Cluster master that is cut off from
  * granting or renewing locks. {@code ReplicationBarrier} enforces
- * {@code dlock.replicas.min-acks}.
+ * {@code dlock.replicas.min-acks} on a standalone server.
  * <li>The {@code client} package connects with the application's current settings.
  * </ol>
  */
