@@ -7,9 +7,6 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 
-import io.dlock.LockRegistry;
-import org.redisson.Redisson;
-import org.redisson.api.RedissonClient;
 import org.redisson.config.Config;
 
 import org.springframework.context.ConfigurableApplicationContext;
@@ -18,7 +15,7 @@ import org.springframework.context.ConfigurableApplicationContext;
  * A master with two replicas and three sentinels. The network delay applies between the
  * clients and the master, between the clients and the sentinels, and to replication.
  */
-final class SentinelDeployment implements AutoCloseable {
+final class SentinelDeployment implements ReplicatedDeployment {
 
 	private static final String MASTER_NAME = "mymaster";
 
@@ -80,7 +77,8 @@ final class SentinelDeployment implements AutoCloseable {
 		}
 	}
 
-	RedisServer master() {
+	@Override
+	public RedisServer master() {
 		return this.master;
 	}
 
@@ -88,46 +86,31 @@ final class SentinelDeployment implements AutoCloseable {
 		return this.sentinels.get(0);
 	}
 
-	LockClient connectDlock() {
-		return connectDlock(Map.of());
-	}
-
-	LockClient connectDlockWithoutConfirmation() {
-		return connectDlock(Map.of("dlock.replicas.min-acks", 0));
-	}
-
-	private LockClient connectDlock(Map<String, Object> settings) {
-		ConfigurableApplicationContext context = startDlock(settings);
-		return new LockClient(context.getBean(LockRegistry.class)::obtain, context::close);
-	}
-
 	ConfigurableApplicationContext startDlock() {
 		return startDlock(Map.of());
 	}
 
-	private ConfigurableApplicationContext startDlock(Map<String, Object> settings) {
+	@Override
+	public ConfigurableApplicationContext startDlock(Map<String, Object> settings) {
 		Map<String, Object> properties = new HashMap<>(settings);
 		properties.put("dlock.sentinel.master", MASTER_NAME);
 		properties.put("dlock.sentinel.nodes", String.join(",", sentinelAddresses()));
 		return Library.startDlock(properties);
 	}
 
-	LockClient connectRedisson() {
-		Config config = new Config();
-		config.setLockWatchdogTimeout(Library.TTL.toMillis());
-		config.useSentinelServers()
+	@Override
+	public void configure(Config redisson) {
+		redisson.useSentinelServers()
 			.setMasterName(MASTER_NAME)
 			.setSentinelAddresses(sentinelAddresses().stream().map((address) -> "redis://" + address).toList());
-		RedissonClient client = Redisson.create(config);
-		return new LockClient(client::getLock, client::shutdown);
 	}
 
 	private List<String> sentinelAddresses() {
 		return this.sentinels.stream().map((sentinel) -> "127.0.0.1:" + sentinel.port()).toList();
 	}
 
-	/** Turns the network delay on or off. A warm-up is more effective without it. */
-	void setDelayEnabled(boolean enabled) {
+	@Override
+	public void setDelayEnabled(boolean enabled) {
 		this.master.setDelayEnabled(enabled);
 		this.sentinels.forEach((sentinel) -> sentinel.setDelayEnabled(enabled));
 	}

@@ -19,18 +19,23 @@ import io.dlock.testing.RespClient;
 
 /**
  * Compares dlock, with and without confirmation, and Redisson on a
- * {@link SentinelDeployment}, and prints a table. Each round takes one sample of every
+ * {@link ReplicatedDeployment}, and prints a table. Each round takes one sample of every
  * measurement, so background load affects all of them equally.
  */
-public final class SentinelComparison implements AutoCloseable {
+public final class ConfirmationComparison implements AutoCloseable {
 
 	private static final int WARM_UP_CYCLES = 3000;
 
 	private static final int WARM_UP_ROUNDS = 50;
 
+	private static final int THROUGHPUT_SLICES = 15;
+
 	private final ExecutorService waiterThread = Executors.newSingleThreadExecutor();
 
 	private final List<LockClient> clients = new ArrayList<>();
+
+	/** One client of each library. */
+	private final Map<String, LockClient> holders = new LinkedHashMap<>();
 
 	/** Each measurement returns its time in nanoseconds. */
 	private final Map<String, Callable<Long>> measurements = new LinkedHashMap<>();
@@ -38,21 +43,25 @@ public final class SentinelComparison implements AutoCloseable {
 	/** Long enough for every library to start waiting. */
 	private final Duration work;
 
-	private SentinelComparison(int delayMicros) {
+	private ConfirmationComparison(int delayMicros) {
 		this.work = Duration.ofMillis(10).plusNanos(5000L * delayMicros);
 	}
 
 	/**
 	 * Runs the comparison.
-	 * @param args optionally, the number of rounds, and the network delay per round trip
-	 * in microseconds
+	 * @param args {@code sentinel} or {@code cluster}, and optionally the number of
+	 * rounds and the network delay per round trip in microseconds
 	 */
 	public static void main(String[] args) throws Exception {
-		int rounds = (args.length > 0) ? Integer.parseInt(args[0]) : 500;
-		int delayMicros = (args.length > 1) ? Integer.parseInt(args[1]) : 1000;
-		try (SentinelDeployment redis = new SentinelDeployment(delayMicros);
+		if (args.length == 0 || !List.of("sentinel", "cluster").contains(args[0])) {
+			throw new IllegalArgumentException("The first argument must be sentinel or cluster");
+		}
+		int rounds = (args.length > 1) ? Integer.parseInt(args[1]) : 500;
+		int delayMicros = (args.length > 2) ? Integer.parseInt(args[2]) : 1000;
+		try (ReplicatedDeployment redis = args[0].equals("cluster") ? new ClusterDeployment(delayMicros)
+				: new SentinelDeployment(delayMicros);
 				RespClient plain = new RespClient("127.0.0.1", redis.master().port(), 10_000);
-				SentinelComparison comparison = new SentinelComparison(delayMicros)) {
+				ConfirmationComparison comparison = new ConfirmationComparison(delayMicros)) {
 			redis.setDelayEnabled(false);
 			comparison.measurements.put("PING |", () -> ping(plain));
 			comparison.add("dlock", redis::connectDlock);
@@ -61,6 +70,7 @@ public final class SentinelComparison implements AutoCloseable {
 			redis.setDelayEnabled(true);
 			comparison.run(WARM_UP_ROUNDS);
 			print(comparison.run(rounds));
+			comparison.printThroughput(redis.master());
 		}
 	}
 
@@ -68,6 +78,7 @@ public final class SentinelComparison implements AutoCloseable {
 	private void add(String library, Supplier<LockClient> connector) throws Exception {
 		LockClient holder = connector.get();
 		this.clients.add(holder);
+		this.holders.put(library, holder);
 		LockClient waiter = connector.get();
 		this.clients.add(waiter);
 		for (int i = 0; i < WARM_UP_CYCLES; i++) {
@@ -90,6 +101,21 @@ public final class SentinelComparison implements AutoCloseable {
 			}
 		}
 		return samples;
+	}
+
+	/** The libraries alternate in slices of one second. */
+	private void printThroughput(RedisServer master) throws Exception {
+		Map<String, List<Double>> rates = new LinkedHashMap<>();
+		try (RequestLoad load = new RequestLoad(master)) {
+			for (int slice = 0; slice < THROUGHPUT_SLICES; slice++) {
+				for (Map.Entry<String, LockClient> holder : this.holders.entrySet()) {
+					rates.computeIfAbsent(holder.getKey(), (library) -> new ArrayList<>())
+						.add(load.saturate(holder.getValue(), Duration.ofSeconds(1)).cyclesPerSecond());
+				}
+			}
+		}
+		rates.forEach((library, slices) -> System.out.printf(Locale.ROOT, "| 64 threads | %s | %.0f per second | | |%n",
+				library, slices.stream().sorted().toList().get(THROUGHPUT_SLICES / 2)));
 	}
 
 	private static long ping(RespClient client) throws Exception {
