@@ -55,9 +55,9 @@ class JobTaskTests {
 	/** This would deadlock if the scheduler were called under a lock. */
 	@Test
 	void checkThatRunsBeforeItsSubmissionReturnsKeepsItsSuccessor() {
-		this.firing = () -> this.task.scheduleCheck(HOUR);
+		this.firing = () -> this.task.scheduleCheck(CheckReason.BLOCKED, HOUR);
 		this.scheduler.afterSubmission.set(this::awaitFiring);
-		this.task.scheduleCheck(Duration.ZERO);
+		this.task.scheduleCheck(CheckReason.BLOCKED, Duration.ZERO);
 		assertThat(hoursUntilChecks()).containsExactly(1L);
 	}
 
@@ -66,9 +66,9 @@ class JobTaskTests {
 		CompletableFuture<Void> submitted = new CompletableFuture<>();
 		this.firing = () -> {
 			submitted.join();
-			this.task.scheduleCheck(HOUR);
+			this.task.scheduleCheck(CheckReason.BLOCKED, HOUR);
 		};
-		this.task.scheduleCheck(Duration.ZERO);
+		this.task.scheduleCheck(CheckReason.BLOCKED, Duration.ZERO);
 		assertThat(this.task.acceptsPolling()).isFalse();
 		submitted.complete(null);
 		awaitFiring();
@@ -84,9 +84,9 @@ class JobTaskTests {
 			started.complete(null);
 			resumed.join();
 		};
-		this.task.scheduleCheck(Duration.ZERO);
+		this.task.scheduleCheck(CheckReason.BLOCKED, Duration.ZERO);
 		started.get();
-		this.task.scheduleCheck(HOUR);
+		this.task.scheduleCheck(CheckReason.BLOCKED, HOUR);
 		boolean acceptsPolling = this.task.acceptsPolling();
 		resumed.complete(null);
 		assertThat(acceptsPolling).isTrue();
@@ -94,15 +94,15 @@ class JobTaskTests {
 
 	@Test
 	void laterCheckDoesNotReplaceEarlierOne() {
-		this.task.scheduleCheck(HOUR);
-		this.task.scheduleCheck(DAY);
+		this.task.scheduleCheck(CheckReason.BLOCKED, HOUR);
+		this.task.scheduleCheck(CheckReason.BLOCKED, DAY);
 		assertThat(hoursUntilChecks()).containsExactly(1L);
 	}
 
 	@Test
 	void earlierCheckDoesNotReplaceLaterOne() {
-		this.task.scheduleCheck(DAY);
-		this.task.scheduleCheck(HOUR);
+		this.task.scheduleCheck(CheckReason.BLOCKED, DAY);
+		this.task.scheduleCheck(CheckReason.BLOCKED, HOUR);
 		assertThat(hoursUntilChecks()).containsExactly(1L, 24L);
 	}
 
@@ -110,8 +110,8 @@ class JobTaskTests {
 	@Test
 	void pollDoesNotRelyOnEarlierCheck() throws Exception {
 		this.scheduler.submit(() -> {
-			this.task.scheduleCheck(Duration.ofSeconds(1));
-			this.task.schedulePolledCheckIfSoon(Instant.EPOCH.plusSeconds(2), Instant.EPOCH);
+			this.task.scheduleCheck(CheckReason.BLOCKED, Duration.ofSeconds(1));
+			this.task.scheduleCheck(CheckReason.POLL, Duration.ofSeconds(2));
 			assertThat(hoursUntilChecks()).hasSize(2);
 			assertThat(this.task.acceptsPolling()).isFalse();
 		}).get();
@@ -122,7 +122,7 @@ class JobTaskTests {
 	void checksDoNotPileUpWhileSchedulerIsBusy() throws Exception {
 		this.scheduler.submit(() -> {
 			for (int i = 0; i < 10; i++) {
-				this.task.scheduleCheck(Duration.ofSeconds(-i));
+				this.task.scheduleCheck(CheckReason.BLOCKED, Duration.ofSeconds(-i));
 			}
 			assertThat(hoursUntilChecks()).containsExactly(0L);
 		}).get();
@@ -130,7 +130,7 @@ class JobTaskTests {
 
 	@Test
 	void slowSubmissionDoesNotPostponeCheck() {
-		this.task.scheduleCheck(HOUR);
+		this.task.scheduleCheck(CheckReason.BLOCKED, HOUR);
 		Instant submittedAt = Instant.now();
 		await().until(() -> Instant.now().isAfter(submittedAt.plusMillis(20)));
 		SimpleTriggerContext context = new SimpleTriggerContext();
@@ -139,8 +139,8 @@ class JobTaskTests {
 
 	@Test
 	void cancelChecksCancelsConcurrentlySubmittedChecks() {
-		this.scheduler.afterSubmission.set(() -> this.task.scheduleCheck(HOUR));
-		this.task.scheduleCheck(DAY);
+		this.scheduler.afterSubmission.set(() -> this.task.scheduleCheck(CheckReason.BLOCKED, HOUR));
+		this.task.scheduleCheck(CheckReason.BLOCKED, DAY);
 		this.task.cancelChecks();
 		assertThat(hoursUntilChecks()).isEmpty();
 	}
@@ -148,7 +148,7 @@ class JobTaskTests {
 	@Test
 	void cancelChecksCancelsCheckThatIsBeingSubmitted() {
 		this.scheduler.afterSubmission.set(this.task::cancelChecks);
-		this.task.scheduleCheck(HOUR);
+		this.task.scheduleCheck(CheckReason.BLOCKED, HOUR);
 		assertThat(hoursUntilChecks()).isEmpty();
 	}
 
@@ -162,7 +162,7 @@ class JobTaskTests {
 		trigger.setInitialDelay(DAY);
 		this.scheduler.afterSubmission.set(configurer::cancelChecks);
 		ScheduledFuture<?> schedule = registrar.getScheduler().schedule(this.firing, trigger);
-		configurer.tasks().iterator().next().scheduleCheck(HOUR);
+		configurer.tasks().iterator().next().scheduleCheck(CheckReason.BLOCKED, HOUR);
 		schedule.cancel(false);
 		assertThat(hoursUntilChecks()).isEmpty();
 	}
