@@ -124,10 +124,10 @@ public final class JobInterceptor implements LockInterceptor {
 		}
 	}
 
-	/** Skipping is routine for a job, but it loses the message of a listener. */
+	/** Skipping is routine for a job, but it loses the event of a listener. */
 	void logSkipped(JobDefinition job, String key, String reason) {
 		if (job.isListener()) {
-			logger.warn("{} dropped a message or event because lock '{}' {}", job, key, reason);
+			logger.warn("{} dropped an event because lock '{}' {}", job, key, reason);
 		}
 		else {
 			logger.debug("Skipped {}: lock '{}' {}", job, key, reason);

@@ -11,9 +11,10 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.internal.job.JobTestContext;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
 import org.springframework.boot.context.event.ApplicationReadyEvent;
@@ -21,51 +22,79 @@ import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.event.ContextStartedEvent;
 import org.springframework.context.event.EventListener;
+import org.springframework.transaction.event.TransactionalEventListener;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatException;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 
 /**
- * Tests for {@link ListenerMethods} and the warnings about jobs that are listeners. The
- * messaging libraries are represented by types of the same name.
+ * Tests for {@link ListenerMethods}. The messaging libraries are represented by types of
+ * the same name.
  */
 @ExtendWith(OutputCaptureExtension.class)
 class ListenerMethodsTests {
 
 	private final JobTestContext context = new JobTestContext();
 
-	@BeforeEach
-	void proxyClasses() {
-		this.context.beans
-			.addBeanFactoryPostProcessor((beans) -> beans.getBeanDefinition("listenerMethodsTests.Listeners")
-				.setAttribute(AutoProxyUtils.PRESERVE_TARGET_CLASS_ATTRIBUTE, true));
-	}
-
 	@AfterEach
 	void close() {
 		this.context.close();
 	}
 
+	@ParameterizedTest
+	@ValueSource(classes = { Kafka.class, Repeated.class, Handler.class, Composed.class, ImplicitHandler.class,
+			Implementing.class, AfterCommit.class, Step.class })
+	void startupFailsIfCallerWouldAcknowledgeSkippedCall(Class<?> listener) {
+		assertStartupFails(listener);
+	}
+
 	@Test
-	void startupWarnsAboutEachJobThatIsListener(CapturedOutput output) {
-		this.context.start(Listeners.class);
-		List<String> warned = Pattern.compile("Listeners\\.(\\w+) is a listener.*@WithLock.*@SingletonWorker")
+	void startupFailsForConsumerOfSpringCloudStream() {
+		this.context.beans.registerBean("org.springframework.cloud.stream.function.FunctionConfiguration", Object.class,
+				Object::new);
+		assertStartupFails(Listeners.class);
+	}
+
+	private void assertStartupFails(Class<?> listener) {
+		assertThatException().isThrownBy(() -> this.context.start(listener))
+			.withStackTraceContaining("Use @WithLock")
+			.withStackTraceContaining("listener container only on the leader");
+	}
+
+	@ParameterizedTest
+	@ValueSource(classes = { JobBesideHandler.class, JobBesideImplicitHandler.class })
+	void listenerClassCanHaveOtherJobs(Class<?> listener) {
+		assertThatNoException().isThrownBy(() -> this.context.start(listener));
+	}
+
+	@Test
+	void startupWarnsAboutEachJobThatIsEventListener(CapturedOutput output) {
+		startListeners();
+		List<String> warned = Pattern.compile("Listeners\\.(\\w+) is a listener.*@WithLock")
 			.matcher(output)
 			.results()
 			.map((match) -> match.group(1))
 			.toList();
-		assertThat(warned).containsExactlyInAnyOrder("kafka", "repeated", "handler", "composed", "event",
-				"declaredEvent", "onMessage", "accept");
+		assertThat(warned).containsExactlyInAnyOrder("event", "declaredEvent", "accept");
 	}
 
 	@Test
 	void skippedCallOfListenerIsLoggedAsWarning(CapturedOutput output) {
-		Listeners listeners = this.context.start(Listeners.class);
+		Listeners listeners = startListeners();
 		this.context.locks.holdElsewhere("orders");
-		listeners.kafka("message");
+		listeners.event("event");
 		listeners.plain("argument");
-		assertThat(output.toString().lines().filter((line) -> line.contains("dropped a message"))).singleElement()
+		assertThat(output.toString().lines().filter((line) -> line.contains("dropped an event"))).singleElement()
 			.asString()
-			.contains("WARN", "kafka", "'orders'");
+			.contains("WARN", "'orders'");
+	}
+
+	private Listeners startListeners() {
+		this.context.beans
+			.addBeanFactoryPostProcessor((beans) -> beans.getBeanDefinition("listenerMethodsTests.Listeners")
+				.setAttribute(AutoProxyUtils.PRESERVE_TARGET_CLASS_ATTRIBUTE, true));
+		return this.context.start(Listeners.class);
 	}
 
 	@Retention(RetentionPolicy.RUNTIME)
@@ -87,12 +116,12 @@ class ListenerMethodsTests {
 	}
 
 	@Retention(RetentionPolicy.RUNTIME)
-	@interface MessageMapping {
+	@interface JmsListener {
 
 	}
 
 	@Retention(RetentionPolicy.RUNTIME)
-	@MessageMapping
+	@JmsListener
 	@interface OrderQueue {
 
 	}
@@ -103,28 +132,112 @@ class ListenerMethodsTests {
 
 	}
 
-	static class Listeners implements MessageListener<String>, Consumer<String> {
+	interface Tasklet {
+
+		String execute();
+
+	}
+
+	static class Kafka {
 
 		@KafkaListener
-		@SingletonJob(key = "orders")
-		public void kafka(String message) {
+		@SingletonJob
+		public void handle(String message) {
 		}
 
+	}
+
+	static class Repeated {
+
 		@KafkaListener
 		@KafkaListener
-		@SingletonJob(key = "orders")
-		public void repeated(String message) {
+		@SingletonJob
+		public void handle(String message) {
+		}
+
+	}
+
+	static class Handler {
+
+		@RabbitHandler
+		@SingletonJob
+		public void handle(String message) {
+		}
+
+	}
+
+	static class Composed {
+
+		@OrderQueue
+		@SingletonJob
+		public void handle(String message) {
+		}
+
+	}
+
+	@KafkaListener
+	static class ImplicitHandler {
+
+		@SingletonJob
+		public void handle(String message) {
+		}
+
+	}
+
+	static class Implementing implements MessageListener<String> {
+
+		@Override
+		@SingletonJob
+		public void onMessage(String message) {
+		}
+
+	}
+
+	static class AfterCommit {
+
+		@TransactionalEventListener
+		@SingletonJob
+		public void handle(String event) {
+		}
+
+	}
+
+	static class Step implements Tasklet {
+
+		@Override
+		@SingletonJob
+		public String execute() {
+			return "done";
+		}
+
+	}
+
+	@KafkaListener
+	static class JobBesideHandler {
+
+		@SingletonJob
+		public void rebuild(String tenant) {
 		}
 
 		@RabbitHandler
-		@SingletonJob(key = "orders")
-		public void handler(String message) {
+		public void handle(String message) {
 		}
 
-		@OrderQueue
-		@SingletonJob(key = "orders")
-		public void composed(String message) {
+	}
+
+	@KafkaListener
+	static class JobBesideImplicitHandler {
+
+		@SingletonJob
+		public void purge() {
 		}
+
+		public void handle(String message) {
+		}
+
+	}
+
+	static class Listeners implements Consumer<String> {
 
 		@EventListener
 		@SingletonJob(key = "orders")
@@ -134,11 +247,6 @@ class ListenerMethodsTests {
 		@EventListener({ ApplicationReadyEvent.class, String.class })
 		@SingletonJob(key = "orders")
 		public void declaredEvent() {
-		}
-
-		@Override
-		@SingletonJob(key = "orders")
-		public void onMessage(String message) {
 		}
 
 		@Override
