@@ -4,7 +4,7 @@ package io.dlock.annotation;
  * Determines what happens to the missed executions of a {@link SingletonJob}. An
  * execution is missed if no instance was running at its scheduled time, or if all
  * instances that were running at that time stopped before it could start. See <a href=
- * "https://github.com/dlock/dlock/blob/main/docs/jobs.md#handle-delayed-executions">delayed
+ * "https://github.com/dlock/dlock/blob/main/docs/jobs.md#catch-up-on-missed-executions">missed
  * executions</a>.
  * <p>
  * The policy applies to cron schedules, but not to a custom trigger. After startup, a
@@ -18,7 +18,9 @@ public enum MisfirePolicy {
 
 	/**
 	 * Skips missed executions. The job is reported as overdue and runs at its next
-	 * scheduled time.
+	 * scheduled time. So that a deployment loses nothing, the latest one still runs if it
+	 * was due at most ten minutes before an instance started, and the store is known to
+	 * have kept its writes since.
 	 */
 	SKIP,
 

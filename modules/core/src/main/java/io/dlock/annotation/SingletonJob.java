@@ -22,10 +22,12 @@ import org.springframework.core.annotation.AliasFor;
  * <p>
  * Each scheduled execution runs on one instance, even for very short jobs and regardless
  * of clock skew, because an instance claims the scheduled time together with the lock.
- * All instances must use the same schedule and time zone, so a cron expression with a
- * <code>${random.…}</code> placeholder causes startup to fail. A fixed rate or delay
- * applies cluster-wide. A failed execution is retried only if {@link #maxRetries()} is
- * set. {@link io.dlock.context.CurrentJob} provides the scheduled time and the attempt.
+ * All instances must use the same schedule, so a cron expression with a
+ * <code>${random.…}</code> placeholder causes startup to fail. Their default time zones
+ * may differ if the job has a {@code zone} or fires at most once a day. A fixed rate or
+ * delay applies cluster-wide. A failed execution is retried only if {@link #maxRetries()}
+ * is set. {@link io.dlock.context.CurrentJob} provides the scheduled time and the
+ * attempt.
  * <p>
  * An execution is delayed while the store is unavailable, all scheduler threads are busy,
  * or other code holds the lock. It is not queued, so it may start out of order or not at
@@ -45,8 +47,9 @@ import org.springframework.core.annotation.AliasFor;
  * the lock is held, the call is skipped: a {@link io.dlock.event.LockFailedEvent} is
  * published, and the call returns {@code null}, an empty {@link java.util.Optional} or a
  * future completed with {@code null}. If the store is unavailable, the call throws a
- * {@link io.dlock.LockStoreUnavailableException}. For calls that must not be skipped,
- * such as those of a message listener, use {@link WithLock}.
+ * {@link io.dlock.LockStoreUnavailableException}. For calls that must not be skipped, use
+ * {@link WithLock}. Startup fails if the method is a message listener, or if another
+ * framework would acknowledge a skipped call as completed.
  *
  * <h2>Lock lifetime</h2>
  * <p>

@@ -93,6 +93,19 @@ class DelayedExecutionTests {
 			.returns(DUE, JobReport::overdueSince);
 	}
 
+	@Test
+	void successorsRunRecentlyDelayedExecutionUnderEitherPolicy() throws Exception {
+		List<TestApplication> outgoing = startTwo("old", SharedKeyJobs.class);
+		delayExecutions(outgoing);
+		outgoing.get(1).close();
+		outgoing.get(0).close();
+
+		this.clock.time = DUE.plusSeconds(300);
+		startTwo("new", SharedKeyJobs.class);
+		await().untilAsserted(() -> assertThat(this.results.completed).containsExactlyInAnyOrder("skip", "run-once"));
+		assertThat(this.results.scheduledTimes).containsExactly(DUE, DUE);
+	}
+
 	/** The key passes directly from holder to waiter, so it is never free. */
 	@Test
 	void onlyQueuingJobRunsWhileKeyIsAlwaysHeld() throws Exception {
@@ -151,7 +164,7 @@ class DelayedExecutionTests {
 	/** Makes both jobs due while the first instance holds their key. */
 	private void delayExecutions(List<TestApplication> instances) throws InterruptedException {
 		TestApplication first = instances.get(0);
-		await("the schedules of both jobs are recorded").until(() -> describe(first, KEY).metadata().size() == 2);
+		await("the schedules of both jobs are recorded").until(() -> describe(first, KEY).metadata().size() == 4);
 		first.hold(KEY);
 		this.clock.time = DUE;
 		instances.forEach(DelayedExecutionTests::fire);

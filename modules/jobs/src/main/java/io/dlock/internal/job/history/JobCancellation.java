@@ -30,7 +30,8 @@ public final class JobCancellation {
 	 * and application code can use the same key.
 	 * @return whether there was an execution to cancel
 	 */
-	public static boolean cancel(InternalRegistry registry, JobDefinition job, String user) {
+	public static boolean cancel(JobStateRepository repository, JobDefinition job, String user) {
+		InternalRegistry registry = repository.registry();
 		String key = JobStateRepository.requireKey(job);
 		boolean cancelled = false;
 		// The execution can end, or its retry can start, between the read and the write.
@@ -40,6 +41,7 @@ public final class JobCancellation {
 			Metadata ofRunning = (holder != null) ? createMetadata(viewOf(job, lock, holder), user) : null;
 			if (holder != null && ofRunning != null) {
 				if (registry.revoke(holder, ofRunning)) {
+					cache(repository, job, ofRunning);
 					return true;
 				}
 				continue;
@@ -49,10 +51,16 @@ public final class JobCancellation {
 				return cancelled;
 			}
 			Blocking.join(registry.writeMetadata(key, ofFailed));
+			cache(repository, job, ofFailed);
 			cancelled = true;
 		}
 		throw new IllegalStateException(
 				"Job '%s' kept changing while it was being cancelled. Try again".formatted(job.name()));
+	}
+
+	/** Lets this instance restore a cancellation that the store loses before a poll. */
+	private static void cache(JobStateRepository repository, JobDefinition job, Metadata written) {
+		repository.cacheUnlessSuperseded(job, new JobHistory(written.token(), ExecutionRecord.parse(written.value())));
 	}
 
 	/** Returns a lock with the given holder, and the history of the given job only. */

@@ -17,8 +17,10 @@ import java.util.stream.Stream;
 
 import io.dlock.internal.job.definition.JobPolicy;
 import io.dlock.internal.job.history.ExecutionRecord.State;
+import io.dlock.internal.job.scheduling.FireTimes;
 import io.dlock.internal.job.scheduling.Schedule;
 import io.dlock.internal.job.scheduling.TestTasks;
+import io.dlock.internal.store.StoreEpoch;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.scheduling.support.CronTrigger;
@@ -28,6 +30,10 @@ import org.springframework.scheduling.support.CronTrigger;
  * {@link ExecutionPlanner} and {@link JobHistory}. Instances shut down, crash, stall and
  * get disconnected, and their clocks are skewed. Each command may be delayed, lost, or
  * executed after its sender has timed out.
+ * <p>
+ * With {@link Faults#RESTARTS}, the store also restarts from a snapshot, and all
+ * instances are replaced together. The real {@link RestoreWindow} and
+ * {@link HistoryCoverage} must then keep a scheduled time from running again.
  * <p>
  * In a chaotic simulation, operators also start and cancel executions, deployments change
  * the schedule, and the store loses writes or has a wrong clock. Fewer guarantees are
@@ -52,13 +58,25 @@ final class JobSimulation {
 	/** A defect that is injected to verify that the simulation detects it. */
 	enum Bug {
 
-		NONE, DROPS_LATEST_EXECUTION, CLAIMS_WITHOUT_COMPARING
+		NONE, DROPS_LATEST_EXECUTION, CLAIMS_WITHOUT_COMPARING, IGNORES_RESTORE_WINDOW, DOES_NOT_RESTORE,
+		CATCHES_UP_WITHOUT_COVERAGE
 
 	}
+
+	enum Faults {
+
+		INSTANCES, RESTARTS, CHAOS
+
+	}
+
+	/** How many seconds after a restart a responsive instance restores what it knows. */
+	private static final int MAX_RESTORE_DELAY = 4;
 
 	private final Bug bug;
 
 	private final boolean chaotic;
+
+	private final boolean restarts;
 
 	private final Schedule schedule;
 
@@ -86,6 +104,12 @@ final class JobSimulation {
 
 	private final List<String> violations = new ArrayList<>();
 
+	/** The times that the store lost, and that no instance could restore in time. */
+	private final Set<Integer> forgotten = new HashSet<>();
+
+	/** How many executions were due before their instance had started. */
+	int caughtUp;
+
 	private int now;
 
 	private int lastStart = -PERIOD;
@@ -93,14 +117,16 @@ final class JobSimulation {
 	/**
 	 * Creates a simulation in which the clocks of the instances are skewed by seconds.
 	 */
-	JobSimulation(Bug bug, boolean chaotic, JobPolicy policy, int clockSkew, long seed) {
+	JobSimulation(Bug bug, Faults faults, JobPolicy policy, int clockSkew, long seed) {
 		this.bug = bug;
-		this.chaotic = chaotic;
+		this.chaotic = faults == Faults.CHAOS;
+		this.restarts = faults == Faults.RESTARTS;
 		this.policy = policy;
 		this.random = new Random(seed);
 		this.log.add("seed " + seed);
-		this.schedule = (this.random.nextInt(3) > 0) ? EACH_MINUTE : SCHEDULES.get(this.random.nextInt(4));
-		this.maxDuration = List.of(2, 5, 20, 50, 90).get(this.random.nextInt(chaotic ? 3 : 5));
+		this.schedule = (this.restarts || this.random.nextInt(3) > 0) ? EACH_MINUTE
+				: SCHEDULES.get(this.random.nextInt(4));
+		this.maxDuration = List.of(2, 5, 20, 50, 90).get(this.random.nextInt(this.chaotic ? 3 : 5));
 		this.instances = Stream.of(-clockSkew, 0, clockSkew).map(Instance::new).toList();
 	}
 
@@ -112,6 +138,9 @@ final class JobSimulation {
 	List<String> run() {
 		for (this.now = 1; this.now < END; this.now++) {
 			this.store.tick();
+			if (this.restarts && chance(0.003)) {
+				this.instances.forEach(Instance::replace);
+			}
 			this.instances.forEach(Instance::tick);
 			if (this.instances.stream().filter(Instance::isWorking).count() > 1) {
 				this.violations.add("two valid executions at " + this.now);
@@ -129,7 +158,7 @@ final class JobSimulation {
 	private void checkEachTime() {
 		for (int time = PERIOD; time < END - PERIOD; time += PERIOD) {
 			List<Integer> executions = this.starts.getOrDefault(time, List.of());
-			if (!this.policy.hasRetries() && executions.size() > 1) {
+			if (!this.policy.hasRetries() && executions.size() > 1 && !this.forgotten.contains(time)) {
 				this.violations.add(time + " ran at " + executions);
 			}
 			boolean superseded = this.starts.containsKey(time + PERIOD) || this.skipped.contains(time + PERIOD);
@@ -142,7 +171,7 @@ final class JobSimulation {
 						|| (unavailableCount < 3 && !superseded);
 				lost = unfinished && recoverable;
 			}
-			if (lost && !this.skipped.contains(time)) {
+			if (lost && !this.restarts && !this.skipped.contains(time)) {
 				this.violations.add(time + " did not succeed");
 			}
 		}
@@ -180,6 +209,14 @@ final class JobSimulation {
 
 		private int clockAhead;
 
+		private StoreEpoch epoch = new StoreEpoch("0", "0");
+
+		private HistoryCoverage coverage = HistoryCoverage.parse(null);
+
+		private HistoryCoverage backupCoverage = this.coverage;
+
+		private int restartedAt = -PERIOD;
+
 		private final TreeMap<Integer, Runnable> delayedCommands = new TreeMap<>();
 
 		void tick() {
@@ -189,6 +226,9 @@ final class JobSimulation {
 			}
 			while (!this.delayedCommands.isEmpty() && this.delayedCommands.firstKey() <= now) {
 				this.delayedCommands.pollFirstEntry().getValue().run();
+			}
+			if (JobSimulation.this.restarts) {
+				snapshotOrRestart(now);
 			}
 			if (chaos()) {
 				this.backup = this.history;
@@ -203,6 +243,35 @@ final class JobSimulation {
 				JobSimulation.this.instances.forEach((instance) -> instance.seen.clear());
 				log("The store's clock is ahead by " + this.clockAhead);
 			}
+		}
+
+		/** A restart is most harmful just after an execution has started. */
+		private void snapshotOrRestart(int now) {
+			if (chance(0.01)) {
+				this.backup = this.history;
+				this.backupCoverage = this.coverage;
+			}
+			boolean justStarted = now - JobSimulation.this.lastStart < 10;
+			if (now - this.restartedAt > 15 && chance(justStarted ? 0.03 : 0.002)) {
+				log("The store restarts and loses " + this.history.format());
+				this.restartedAt = now;
+				this.epoch = new StoreEpoch(Integer.toString(now), Integer.toString(now));
+				this.history = this.backup;
+				this.coverage = this.backupCoverage;
+				this.delayedCommands.clear();
+				JobSimulation.this.instances.forEach(Instance::onRestart);
+				Integer latest = JobSimulation.this.starts.floorKey(now + 1);
+				if (latest != null && !isRestorable(latest)) {
+					JobSimulation.this.forgotten.add(latest);
+				}
+			}
+		}
+
+		/** An instance that starts after the restart waits only briefly. */
+		private boolean isRestorable(int time) {
+			List<Instance> instances = JobSimulation.this.instances;
+			return instances.stream().allMatch(Instance::hasReadStore) && instances.stream()
+				.anyMatch((instance) -> instance.isResponsive() && instance.seen.contains(time));
 		}
 
 		/** Start times are unique, even after a clock correction. */
@@ -281,6 +350,13 @@ final class JobSimulation {
 		/** The history of the execution that is running here, or null. */
 		private @Nullable JobHistory started;
 
+		private RestoreWindow window = new RestoreWindow();
+
+		private boolean hasRead;
+
+		/** When this instance reacts to the latest restart of the store. */
+		private int restoreAt = -1;
+
 		private int claimedAt;
 
 		private int validUntil;
@@ -299,33 +375,60 @@ final class JobSimulation {
 			return this.started != null && JobSimulation.this.now < this.validUntil;
 		}
 
+		boolean isResponsive() {
+			return JobSimulation.this.now >= Math.max(this.downUntil,
+					Math.max(this.stalledUntil, this.disconnectedUntil));
+		}
+
+		/** Returns whether the instance will have a full window after a restart. */
+		boolean hasReadStore() {
+			return this.hasRead || this.downUntil > JobSimulation.this.now + MAX_RESTORE_DELAY;
+		}
+
+		/** A claim in flight fails with its connection. */
+		void onRestart() {
+			this.claim = null;
+			this.restoreAt = isResponsive() ? JobSimulation.this.now + between(0, MAX_RESTORE_DELAY) : -1;
+		}
+
+		/** Shuts the instance down or kills it, and starts another one later. */
+		void replace() {
+			int now = JobSimulation.this.now;
+			if (now <= this.restoreAt) {
+				return;
+			}
+			if (this.started != null && now >= this.disconnectedUntil && chance(0.5)) {
+				end(this.started, State.INTERRUPTED);
+				this.pendingReleases.forEach(Runnable::run);
+			}
+			this.id = "i" + this.ahead + "-" + ++this.starts;
+			this.downUntil = now + between(5, 90);
+			this.claim = null;
+			this.cached = null;
+			this.seen.clear();
+			this.started = null;
+			this.window = new RestoreWindow();
+			this.hasRead = false;
+			this.pendingReleases.clear();
+			this.schedule = JobSimulation.this.chaotic ? SCHEDULES.get(between(0, 3)) : this.schedule;
+			log("shutdown of " + this.id + " until " + this.downUntil + ", then " + this.schedule.description());
+		}
+
 		void tick() {
 			int now = JobSimulation.this.now;
-			boolean online = now >= this.disconnectedUntil;
 			if (chance(0.002)) {
-				if (this.started != null && online && chance(0.5)) {
-					end(this.started, State.INTERRUPTED);
-					this.pendingReleases.forEach(Runnable::run);
-				}
-				this.id = "i" + this.ahead + "-" + ++this.starts;
-				this.downUntil = now + between(5, 90);
-				this.claim = null;
-				this.cached = null;
-				this.seen.clear();
-				this.started = null;
-				this.pendingReleases.clear();
-				this.schedule = JobSimulation.this.chaotic ? SCHEDULES.get(between(0, 3)) : this.schedule;
-				log("shutdown of " + this.id + " until " + this.downUntil + ", then " + this.schedule.description());
+				replace();
 			}
-			if (chance(0.002)) {
+			// An instance that is about to restore the store stays responsive.
+			if (now > this.restoreAt && chance(0.002)) {
 				this.stalledUntil = now + between(3, 40);
 				log(this.id + " stalls until " + this.stalledUntil);
 			}
-			if (chance(0.003)) {
+			if (now > this.restoreAt && chance(0.003)) {
 				this.disconnectedUntil = now + between(1, 40);
 				log(this.id + " is disconnected until " + this.disconnectedUntil);
 			}
-			online = now >= this.disconnectedUntil;
+			boolean online = now >= this.disconnectedUntil;
 			boolean up = now >= this.downUntil && now >= this.stalledUntil;
 			if (!up || !online) {
 				for (int each = now - 25; each <= now + 25; each += 25) {
@@ -336,6 +439,9 @@ final class JobSimulation {
 			if (!up) {
 				return;
 			}
+			if (now == this.restoreAt && JobSimulation.this.bug != Bug.DOES_NOT_RESTORE) {
+				readAndRepair();
+			}
 			while (online && !this.pendingReleases.isEmpty() && !chance(0.3)) {
 				this.pendingReleases.remove().run();
 			}
@@ -345,6 +451,35 @@ final class JobSimulation {
 			else if (now >= this.nextCheck || (now + this.ahead) % PERIOD == 0) {
 				check(now, online);
 			}
+		}
+
+		private JobHistory readAndRepair() {
+			Store store = JobSimulation.this.store;
+			this.window.onRead(store.epoch.runId(), store.time(), store.coverage.since(store.epoch, store.time()));
+			this.hasRead = true;
+			JobHistory history = store.history.reconcile(store.holder, this.id, this.cached);
+			this.cached = history;
+			if (history.isAheadOf(store.history)) {
+				JobHistory restored = history.toRestore(store.history);
+				store.writeIfLater(restored.writerToken(), restored);
+			}
+			store.coverage = store.coverage.update(store.epoch, store.time(), List.of(this.schedule));
+			return history;
+		}
+
+		/** Returns from when scheduled times count, as {@link StoredJobState} does. */
+		private Instant since(int now) {
+			Store store = JobSimulation.this.store;
+			Instant start = store.time().minusSeconds(now - this.downUntil);
+			FireTimes fireTimes = this.schedule.fireTimes();
+			if (fireTimes == null) {
+				return start;
+			}
+			if (JobSimulation.this.policy.catchesUp() || JobSimulation.this.bug == Bug.CATCHES_UP_WITHOUT_COVERAGE) {
+				return store.time().minusSeconds(now);
+			}
+			Instant covered = store.coverage.since(store.epoch, store.time(), fireTimes);
+			return covered.isBefore(start) ? covered : start;
 		}
 
 		/** Sends one command, which may be slow or lose its response. */
@@ -360,21 +495,16 @@ final class JobSimulation {
 				return;
 			}
 			Store store = JobSimulation.this.store;
-			if (this.cached != null && this.cached.hasRecordedEnd() && this.cached.isAheadOf(store.history)) {
-				store.writeIfLater(this.cached.writerToken(), this.cached);
-			}
-			JobHistory history = store.history.reconcile(store.holder, this.id, this.cached);
-			this.cached = history;
+			JobHistory history = readAndRepair();
 			// The worst case for safety: no instance waits for an outcome.
 			history = history.map((execution) -> (execution.state() == State.UNKNOWN)
 					? execution.with(State.FAILED, null, "") : execution);
 			Instant time = store.time();
 			history.executions().stream().limit(1).forEach(this::isNew);
 			boolean manual = chaos();
-			boolean catchesUp = JobSimulation.this.policy.catchesUp() && this.schedule.fireTimes() != null;
 			ExecutionPlan next = manual ? ExecutionPlanner.manual(history, time)
 					: new ExecutionPlanner(this.schedule, JobSimulation.this.policy, JobPause.NONE).next(history,
-							time.minusSeconds(now - (catchesUp ? 0 : this.downUntil)), time);
+							since(now), time);
 			if (!history.isDue(next, time.plusSeconds(1))) {
 				this.nextCheck = Math.max(this.nextCheck,
 						now + (int) Math.min(5, Duration.between(time, next.dueAt()).toSeconds()));
@@ -382,9 +512,14 @@ final class JobSimulation {
 					skipAfter(time(history.executions().get(0)), now);
 				}
 			}
-			else if (store.holder == 0) {
+			else if (store.holder == 0 && !mustWait(time)) {
 				this.claim = history.withStarted(next, time, this.id, "");
 			}
+		}
+
+		private boolean mustWait(Instant time) {
+			return JobSimulation.this.bug != Bug.IGNORES_RESTORE_WINDOW
+					&& !this.window.delay(Duration.ofSeconds(PERIOD), time).isZero();
 		}
 
 		/** Manual executions and those from a wrong clock always count as new. */
@@ -433,11 +568,23 @@ final class JobSimulation {
 						&& !JobSimulation.this.chaotic && now - JobSimulation.this.lastStart < PERIOD / 4) {
 					JobSimulation.this.violations.add("two executions in a period at " + now);
 				}
+				if (time(execution) < this.downUntil && JobSimulation.this.restarts) {
+					onCatchUp(time(execution));
+				}
 				JobSimulation.this.lastStart = now;
 				JobSimulation.this.starts.computeIfAbsent(time(execution), (added) -> new ArrayList<>()).add(now);
 				if (!isNew(execution) && !JobSimulation.this.policy.hasRetries()) {
 					JobSimulation.this.violations.add(this.id + " reruns a time that it has seen: " + time(execution));
 				}
+			}
+		}
+
+		/** By default, a new instance must not repeat even a forgotten execution. */
+		private void onCatchUp(int time) {
+			JobSimulation.this.caughtUp++;
+			JobPolicy policy = JobSimulation.this.policy;
+			if (!policy.hasRetries() && !policy.catchesUp() && JobSimulation.this.starts.containsKey(time)) {
+				JobSimulation.this.violations.add(this.id + " repeats a time before its start: " + time);
 			}
 		}
 

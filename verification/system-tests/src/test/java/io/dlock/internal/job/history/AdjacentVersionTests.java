@@ -12,6 +12,7 @@ import java.util.Set;
 import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.internal.fence.JdbcFence;
+import io.dlock.internal.job.definition.JobDefinition;
 import io.dlock.internal.job.history.ExecutionRecord.State;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.GrantId;
@@ -138,6 +139,21 @@ class AdjacentVersionTests {
 		JobHistory history = JobHistory.parse(TOKEN + " " + line);
 		assertThat(history.executions()).singleElement().returns(State.LOST, ExecutionRecord::state);
 		assertThat(history.format()).isEqualTo(line);
+	}
+
+	/** An instance that does not know this entry ignores it. */
+	@Test
+	void coverageFormatIsUnchanged() {
+		String value = "5e1f\ncron 0 0 2 * * *\ncron 0 0 9 * * * UTC";
+		JobDefinition job = mock();
+		given(job.id()).willReturn("report");
+		Instant since = Instant.ofEpochMilli(1797700000000L);
+		HistoryCoverage coverage = new HistoryCoverage(since, "5e1f",
+				List.of("cron 0 0 2 * * *", "cron 0 0 9 * * * UTC"));
+		assertThat(JobMetadata.coverage(job, coverage)).extracting(Metadata::name, Metadata::token, Metadata::value)
+			.containsExactly("report coverage", 1797700000000L, value);
+		assertThat(HistoryCoverage.parse("1797700000000 " + value)).isEqualTo(coverage);
+		assertThat(HistoryCoverage.parse("0 ")).isEqualTo(new HistoryCoverage(Instant.EPOCH, "", List.of()));
 	}
 
 	/** Changing the ids or columns would break mutual exclusion between versions. */
