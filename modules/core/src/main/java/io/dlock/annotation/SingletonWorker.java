@@ -30,9 +30,8 @@ import org.springframework.core.annotation.AliasFor;
  * seconds for as long as the method keeps running. The instance does not compete for the
  * lock again until the method has returned.
  * <p>
- * At shutdown, Spring commits the open transaction after an {@link InterruptedException}
- * unless the transactional method sets {@code rollbackFor = Exception.class} and
- * propagates the exception.
+ * A transaction that ends with an exception after that interrupt is rolled back, even if
+ * the exception is checked, unless {@code noRollbackFor} matches it.
  * <p>
  * The method must have no parameters and return {@code void}. It cannot be
  * {@code @Transactional}, {@code @Scheduled} or {@code @Async}, but it may call
