@@ -83,7 +83,7 @@ class LargeTransactionTests {
 
 	@Test
 	void unrelatedLossMakesOnlyOneSavepointInspectLeases() {
-		try (Lease unrelated = this.locks.registry().obtain("unrelated").tryAcquire().orElseThrow()) {
+		try (Lease unrelated = this.locks.registry().obtain("unrelated").acquireAsync().join()) {
 			inTransaction(Propagation.REQUIRED, () -> {
 				lockAndUnlock("item");
 				TransactionalLease observed = spy(this.lastUsed);

@@ -35,6 +35,7 @@ import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -189,7 +190,7 @@ class LostLockTests {
 				"Connection reset");
 		SpringTransactionBinding failing = new SpringTransactionBinding(List::of, Duration.ofSeconds(1),
 				(lease, name) -> {
-					if (lease.key().equals("b")) {
+					if (lease.key().equals("b") && TransactionSynchronizationManager.isActualTransactionActive()) {
 						throw connectionFailure;
 					}
 				});

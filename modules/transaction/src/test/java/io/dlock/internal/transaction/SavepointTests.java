@@ -118,7 +118,7 @@ class SavepointTests {
 
 	@Test
 	void batchContinuesWhenUnrelatedLockIsLost() {
-		try (Lease unrelated = this.locks.obtain("unrelated").tryAcquire().orElseThrow()) {
+		try (Lease unrelated = this.locks.obtain("unrelated").acquireAsync().join()) {
 			lock(true).run(() -> inTransaction(() -> runBatch(() -> lose(unrelated))));
 		}
 		assertThat(this.processed).isEqualTo(ITEMS);

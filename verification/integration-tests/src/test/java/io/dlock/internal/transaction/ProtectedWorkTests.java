@@ -199,7 +199,7 @@ class ProtectedWorkTests {
 		WITH_LOCK("`@WithLock`"), JOB("`@SingletonJob`"), WORKER("`@SingletonWorker`"), CALLBACK("callback"),
 		LEASE_RUN("`lease.run`"), LEADER_LEASE_RUN("`lease.run`"), LOCK("`lock()`"), TRY_LOCK("`tryLock()`"),
 		ACQUIRE("`acquire()`"), TRY_ACQUIRE("`tryAcquire()`"), ACQUIRE_ALL("`acquireAll()`"),
-		ACQUIRE_ASYNC("`acquireAsync()`"), LEADER_LISTENER("leader's listener"), LEADER_COMPONENT("component"),
+		ACQUIRE_ASYNC("`acquireAsync()`"), LEADER_LISTENER("start listener"), LEADER_COMPONENT("component"),
 		OTHER_THREAD("other thread"), SCHEDULER_LOCK("`@SchedulerLock`");
 
 		private final String phrase;
