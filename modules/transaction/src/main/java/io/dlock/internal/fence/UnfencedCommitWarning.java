@@ -4,6 +4,7 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 import io.dlock.internal.fence.TransactionFence.Result;
+import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import org.springframework.jdbc.datasource.JdbcTransactionObjectSupport;
@@ -33,21 +34,25 @@ public final class UnfencedCommitWarning {
 	/**
 	 * Inspects a transaction that is about to commit, without accessing the database.
 	 * @param key the key of one of the transaction's locks
-	 * @param results the results of all fences, which are empty if fencing is disabled
+	 * @param results the results of all fences
 	 */
 	public void logIfUnfenced(TransactionExecution transaction, String key, Set<Result> results) {
-		if (results.isEmpty() || !isUnfenced(transaction, results) || this.logged.getAndSet(true)) {
+		if (!isUnfenced(transaction, results) || this.logged.getAndSet(true)) {
 			return;
 		}
-		String loggerName = "io.dlock.unfenced." + this.managerName;
+		Logger logger = logger(this.managerName);
 		String name = transaction.getTransactionName();
-		LoggerFactory.getLogger(loggerName)
+		logger
 			.warn("Transaction '{}' of manager '{}' ran under lock '{}' but was not fenced, so two overlapping holders"
 					+ " can both commit. Set dlock.fence.table, and list the DataSource bean of each manager in"
 					+ " dlock.fence.data-sources. Configure a custom EntityManagerFactory with a listed DataSource"
 					+ " and a JpaVendorAdapter. JTA transactions cannot be fenced. If this manager needs no fencing,"
 					+ " set logging.level.{}=off", name.isEmpty() ? "(unnamed)" : name, this.managerName, key,
-					loggerName);
+					logger.getName());
+	}
+
+	static Logger logger(String managerName) {
+		return LoggerFactory.getLogger("io.dlock.unfenced." + managerName);
 	}
 
 	private boolean isUnfenced(TransactionExecution transaction, Set<Result> results) {
@@ -63,7 +68,7 @@ public final class UnfencedCommitWarning {
 			// Any connection that a fence has found belongs to an outer transaction.
 			return true;
 		}
-		return results.equals(Set.of(Result.NOT_APPLICABLE)) && !isUnfetched(jdbc);
+		return results.stream().allMatch(Result.NOT_APPLICABLE::equals) && !isUnfetched(jdbc);
 	}
 
 	private boolean isUnfetched(JdbcTransactionObjectSupport transaction) {

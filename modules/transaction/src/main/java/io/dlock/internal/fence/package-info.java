@@ -1,14 +1,16 @@
 /**
- * Prevents two overlapping holders of a lock from both committing. The fence works with
- * both stores, in the database of the application's transactions.
+ * Keeps a transaction from committing over the next holder of its lock. A fence works
+ * with both stores, in the database of the application's transactions.
  * <p>
  * Suggested reading order:
  * <ol>
- * <li>{@link io.dlock.internal.fence.JdbcFence} defines the rules. It reads the version
- * of the lock's fence row before the lease's first transaction, and each commit advances
- * the row only if no other holder has done so in the meantime.
+ * <li>{@link io.dlock.internal.fence.CommitGate} is the default, and makes the next
+ * holder wait for a commit that is under way.
+ * <li>{@link io.dlock.internal.fence.JdbcFence} replaces it if there is a fence table. It
+ * reads the version of the lock's fence row before the lease's first transaction, and
+ * each commit advances the row only if no other holder has done so in the meantime.
  * <li>{@code FenceTable} contains the SQL.
- * <li>{@link io.dlock.internal.fence.TransactionFence} applies the fence to
+ * <li>{@link io.dlock.internal.fence.TransactionFence} applies either fence to
  * Spring-managed transactions, and {@code UnfencedCommitWarning} reports those that no
  * fence covers.
  * <li>{@code FenceTableVerifier} checks the table of {@code dlock.fence.table} at

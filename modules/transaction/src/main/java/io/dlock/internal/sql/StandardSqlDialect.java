@@ -32,6 +32,11 @@ final class StandardSqlDialect implements Dialect {
 	}
 
 	@Override
+	public @Nullable AdvisoryLocks advisoryLocks(Connection connection) {
+		return null;
+	}
+
+	@Override
 	public void setQueryTimeout(Statement statement, int seconds) throws SQLException {
 		statement.setQueryTimeout(seconds);
 	}

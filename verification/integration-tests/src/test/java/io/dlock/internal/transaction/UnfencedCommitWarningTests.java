@@ -66,11 +66,14 @@ import static org.mockito.Mockito.spy;
 @ExtendWith(OutputCaptureExtension.class)
 class UnfencedCommitWarningTests {
 
-	private static final String JDBC = "dlock.store=jdbc";
+	/** H2 has no advisory locks, and dlock would regard it as the database of a test. */
+	private static final String TABLE_ONLY = " dlock.fence.advisory-locks=false";
+
+	private static final String JDBC = "dlock.store=jdbc" + TABLE_ONLY;
 
 	private static final String FENCE_TABLE = "dlock.fence.table=dlock_fence";
 
-	private static final String REDIS = "dlock.store=redis " + FENCE_TABLE;
+	private static final String REDIS = "dlock.store=redis " + FENCE_TABLE + TABLE_ONLY;
 
 	@AutoClose
 	private static final RedisServer redis = RedisServer.start();
@@ -132,7 +135,7 @@ class UnfencedCommitWarningTests {
 
 	@Test
 	void jtaTransactionWarns() throws Exception {
-		start(this.main, JDBC);
+		start(this.main, "dlock.store=redis");
 		UserTransaction jta = mock(UserTransaction.class);
 		given(jta.getStatus()).willReturn(Status.STATUS_NO_TRANSACTION, Status.STATUS_ACTIVE);
 		assertWarns(new JtaTransactionManager(jta));

@@ -1,0 +1,55 @@
+package io.dlock.internal.transaction;
+
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Supplier;
+
+import io.dlock.internal.fence.TransactionFence;
+
+/**
+ * Selects the fence of each data source: its table if it has one, and otherwise a commit
+ * gate. This class is thread-safe.
+ */
+final class FenceSelection {
+
+	private final Supplier<List<TransactionFence>> tables;
+
+	/** One gate for the data source of each transaction manager. */
+	private final List<TransactionFence> gates = new CopyOnWriteArrayList<>();
+
+	private volatile boolean gatesEnabled;
+
+	FenceSelection(Supplier<List<TransactionFence>> tables) {
+		this.tables = tables;
+	}
+
+	void enableGates() {
+		this.gatesEnabled = true;
+	}
+
+	synchronized void register(Object manager, String name) {
+		TransactionFence gate = this.gatesEnabled ? TransactionFence.gateFor(manager, name) : null;
+		if (gate != null && !covers(this.gates, gate)) {
+			this.gates.add(gate);
+		}
+	}
+
+	/** Returns whether the application expects its transactions to be fenced. */
+	boolean isEnabled() {
+		return this.gatesEnabled || !tables().isEmpty();
+	}
+
+	List<TransactionFence> tables() {
+		return this.tables.get();
+	}
+
+	List<TransactionFence> gates() {
+		List<TransactionFence> tables = tables();
+		return tables.isEmpty() ? this.gates : this.gates.stream().filter((gate) -> !covers(tables, gate)).toList();
+	}
+
+	private static boolean covers(List<TransactionFence> fences, TransactionFence gate) {
+		return fences.stream().anyMatch((fence) -> fence.dataSource() == gate.dataSource());
+	}
+
+}

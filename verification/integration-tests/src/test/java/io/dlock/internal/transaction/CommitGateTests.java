@@ -1,0 +1,378 @@
+package io.dlock.internal.transaction;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+import javax.sql.DataSource;
+
+import io.dlock.DistributedLock;
+import io.dlock.Lease;
+import io.dlock.LeaseGroup;
+import io.dlock.LockLostException;
+import io.dlock.LockOptions;
+import io.dlock.LockRegistry;
+import io.dlock.LockedRunnable;
+import io.dlock.StaleLockException;
+import io.dlock.internal.sql.AdvisoryLocks;
+import io.dlock.testing.DatabaseServer;
+import io.dlock.testing.RedisServer;
+import io.dlock.testing.ThreadPerTask;
+import io.dlock.testing.application.TestApplication;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIf;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.AfterParameterizedClassInvocation;
+import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.transaction.ConfigurableTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.TransactionExecution;
+import org.springframework.transaction.TransactionExecutionListener;
+import org.springframework.transaction.support.TransactionTemplate;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatRuntimeException;
+import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+/**
+ * Tests for the default protection of commits, with two instances and locks in Redis.
+ */
+@Tag("slow")
+@ParameterizedClass(name = "{0}")
+@ValueSource(strings = { "postgres", "mariadb", "mysql" })
+@ExtendWith(OutputCaptureExtension.class)
+@EnabledIf(value = "io.dlock.testing.RedisServer#isInstalled", disabledReason = RedisServer.NOT_INSTALLED)
+class CommitGateTests {
+
+	private static final String KEY = "account:1";
+
+	private static final Runnable NOTHING = CommitGateTests::doNothing;
+
+	private static RedisServer redis;
+
+	private static DatabaseServer server;
+
+	private static Instance first;
+
+	private static Instance second;
+
+	private final boolean postgres;
+
+	CommitGateTests(String database) {
+		this.postgres = database.equals("postgres");
+	}
+
+	@BeforeParameterizedClassInvocation
+	static void startInstances(String database) {
+		redis = RedisServer.start();
+		server = DatabaseServer.start(database);
+		assumeTrue(!server.url().startsWith("jdbc:h2"), DatabaseServer.NO_POSTGRES);
+		server.execute("CREATE TABLE account (balance INT)", "INSERT INTO account VALUES (0)");
+		first = new Instance(server.url(), "spring.datasource.hikari.maximum-pool-size=1");
+		second = new Instance(server.url());
+	}
+
+	@AfterParameterizedClassInvocation
+	static void stopInstances() throws Exception {
+		for (AutoCloseable resource : new AutoCloseable[] { first, second, server, redis }) {
+			if (resource != null) {
+				resource.close();
+			}
+		}
+		first = null;
+		second = null;
+		server = null;
+	}
+
+	@BeforeEach
+	void clearAccount() {
+		server.execute("UPDATE account SET balance = 0");
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void nextHolderWaitsForDelayedCommit(boolean locksInTransaction) {
+		assertWaitsForCommit(() -> first.lock().run(() -> first.deposit(NOTHING)), first,
+				locksInTransaction ? () -> second.inTransaction(() -> {
+					second.jdbc.execute("SELECT 1");
+					second.lock().run(() -> second.deposit(NOTHING));
+				}) : () -> second.lock().run(() -> second.deposit(NOTHING)));
+	}
+
+	/** With 4,000 keys, PostgreSQL has no room for a lock per key. */
+	@ParameterizedTest
+	@CsvSource({ "100, account:0", "4000, order:1" })
+	void largeCommitDelaysOnlyItsOwnKeys(int keyCount, String unrelatedKey) {
+		int count = this.postgres ? keyCount : Math.min(keyCount, 200);
+		String[] keys = IntStream.rangeClosed(1, count).mapToObj((id) -> "account:" + id).toArray(String[]::new);
+		assertWaitsForCommit(() -> {
+			try (LeaseGroup leases = first.locks.acquireAll(Duration.ofMinutes(1), keys)) {
+				leases.run(() -> first.deposit(NOTHING));
+			}
+		}, first, () -> {
+			second.locks.obtain(unrelatedKey).run(() -> second.inTransaction(() -> second.jdbc.execute("SELECT 1")));
+			second.unrelatedCommits.incrementAndGet();
+			second.lock().run(() -> second.deposit(NOTHING));
+		}, () -> assertThat(second.unrelatedCommits.getAndSet(0)).isOne());
+	}
+
+	@Test
+	void nextHolderWaitsBehindPgBouncer() {
+		assumeTrue(this.postgres, "PgBouncer requires PostgreSQL");
+		try (Instance pooled = new Instance(server.throughPgBouncer())) {
+			String settings = pooled.sessionState();
+			assertWaitsForCommit(() -> pooled.lock().run(() -> pooled.deposit(NOTHING)), pooled,
+					() -> second.lock().run(() -> second.deposit(NOTHING)));
+			assertThat(pooled.sessionState()).isEqualTo(settings);
+			assertThat(advisoryLockCount()).isZero();
+		}
+	}
+
+	@Test
+	void silentHolderIsDisconnectedAfterOneTtl() {
+		DistributedLock brief = first.locks.obtain(KEY, LockOptions.defaults().withTtl(Duration.ofSeconds(2)));
+		first.atNextCommit(() -> {
+			redis.deleteLock(KEY);
+			async(() -> second.lock().run(() -> second.deposit(NOTHING))).join();
+		});
+		assertThatRuntimeException().isThrownBy(() -> brief.run(() -> first.deposit(NOTHING)));
+		assertThat(balance()).isOne();
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void connectionReturnsToPoolUnchanged(boolean rejected) {
+		String before = first.sessionState();
+		AtomicReference<String> atCommit = new AtomicReference<>();
+		first.atNextCommit(() -> {
+			atCommit.set(first.sessionState());
+			if (rejected) {
+				throw new IllegalStateException("Rejected by a listener");
+			}
+		});
+		Throwable failure = catchThrowable(() -> first.lock().run(() -> first.deposit(NOTHING)));
+		assertThat(failure != null).isEqualTo(rejected);
+		assertThat(balance()).isEqualTo(rejected ? 0 : 1);
+		assertThat(atCommit.get()).isNotNull().isNotEqualTo(before);
+		assertThat(first.sessionState()).isEqualTo(before);
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "dlock.fence.advisory-locks=false", "dlock.fence.table=dlock_fence" })
+	void propertyDisablesAdvisoryLocks(String property, CapturedOutput output) {
+		try (Instance instance = new Instance(server.url(), property, "spring.datasource.hikari.maximum-pool-size=1")) {
+			String before = instance.sessionState();
+			AtomicReference<String> atCommit = new AtomicReference<>();
+			instance.atNextCommit(() -> atCommit.set(instance.sessionState()));
+			instance.lock().run(() -> instance.deposit(NOTHING));
+			assertThat(atCommit).hasValue(before);
+			assertThat(balance()).isOne();
+			assertThat(output).doesNotContain("dlock.unfenced");
+		}
+	}
+
+	@Test
+	void forgottenLeaseCannotCommit() {
+		assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> {
+			try (Lease lease = first.lock().acquire()) {
+				first.deposit(() -> {
+					redis.deleteLock(KEY);
+					async(() -> second.lock().run(() -> second.deposit(NOTHING))).join();
+					awaitEndOfHeadStart(lease);
+				});
+			}
+		});
+		assertThat(balance()).isOne();
+	}
+
+	@Test
+	void commitWaitsForRedisDuringBlip() throws InterruptedException {
+		try (Lease lease = first.lock().acquire()) {
+			first.deposit(() -> {
+				awaitEndOfHeadStart(lease);
+				redis.cli("CLIENT", "PAUSE", "500");
+			});
+		}
+		assertThat(balance()).isOne();
+	}
+
+	@Test
+	void revokedFunctionsCauseOneWarning(CapturedOutput output) {
+		assumeTrue(this.postgres, "Only PostgreSQL can deny its advisory locks");
+		String functions = " EXECUTE ON FUNCTION pg_advisory_xact_lock(bigint), pg_advisory_xact_lock_shared(bigint) ";
+		server.execute("CREATE ROLE teller LOGIN", "GRANT ALL ON account TO teller");
+		try (Instance teller = new Instance(server.url(), "spring.datasource.hikari.username=teller")) {
+			// The function is revoked between the first query and the commit.
+			teller.lock().run(() -> teller.deposit(() -> server.execute("REVOKE" + functions + "FROM PUBLIC")));
+			teller.lock().run(() -> teller.deposit(NOTHING));
+		}
+		finally {
+			server.execute("GRANT" + functions + "TO PUBLIC");
+		}
+		assertThat(balance()).isEqualTo(2);
+		assertThat(output.getAll().lines()).filteredOn((line) -> line.contains("A delayed commit")).hasSize(1);
+	}
+
+	@Test
+	void lockTimeoutOnFenceRowIsRetryable() throws SQLException {
+		assumeTrue(this.postgres, "lock_timeout is specific to PostgreSQL");
+		try (Instance fenced = new Instance(server.url(), "dlock.fence.table=dlock_fence",
+				"spring.datasource.hikari.connection-init-sql=SET lock_timeout = 100");
+				Connection abandoned = server.connect();
+				Statement statement = abandoned.createStatement()) {
+			fenced.lock().run(() -> fenced.deposit(NOTHING));
+			abandoned.setAutoCommit(false);
+			statement.execute("SELECT * FROM dlock_fence FOR UPDATE");
+			assertThatExceptionOfType(StaleLockException.class)
+				.isThrownBy(() -> fenced.lock().run(() -> fenced.deposit(NOTHING)));
+		}
+		assertThat(balance()).isOne();
+	}
+
+	private void assertWaitsForCommit(LockedRunnable<Exception> earlier, Instance instance, Runnable later) {
+		assertWaitsForCommit(earlier, instance, later, NOTHING);
+	}
+
+	/** Delays the earlier commit until the later holder is blocked in the database. */
+	private void assertWaitsForCommit(LockedRunnable<Exception> earlier, Instance instance, Runnable later,
+			Runnable whileWaiting) {
+		AtomicReference<CompletableFuture<Void>> successor = new AtomicReference<>();
+		AtomicBoolean verified = new AtomicBoolean();
+		instance.atNextCommit(() -> {
+			redis.deleteLock(KEY);
+			successor.set(async(later));
+			async(() -> await().until(() -> waitingSessionCount() > 0)).join();
+			whileWaiting.run();
+			verified.set(true);
+		});
+		// A renewal may have noticed the deletion during the commit.
+		assertThat(catchThrowable(earlier::run)).satisfiesAnyOf((failure) -> assertThat(failure).isNull(),
+				(failure) -> assertThat(failure).isInstanceOf(LockLostException.class));
+		successor.get().join();
+		assertThat(verified).isTrue();
+		assertThat(balance()).isEqualTo(2);
+	}
+
+	/** Includes waits for a row, which a successor reaches after a stale read. */
+	private int waitingSessionCount() {
+		return server.queryForInt(this.postgres ? "SELECT count(*) FROM pg_locks WHERE NOT granted"
+				: "SELECT count(*) FROM information_schema.processlist WHERE state = 'User lock' OR info LIKE 'UPDATE%'");
+	}
+
+	private static int advisoryLockCount() {
+		return server.queryForInt("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'");
+	}
+
+	private static void awaitEndOfHeadStart(Lease lease) {
+		Duration before = lease.remaining();
+		await().until(() -> !lease.isValid() || before.minus(lease.remaining()).abs().toMillis() > 250);
+	}
+
+	private static void doNothing() {
+	}
+
+	private static int balance() {
+		return server.queryForInt("SELECT balance FROM account");
+	}
+
+	private static CompletableFuture<Void> async(Runnable task) {
+		return CompletableFuture.runAsync(task, ThreadPerTask.EXECUTOR);
+	}
+
+	private static final class Instance implements AutoCloseable, TransactionExecutionListener {
+
+		private final ConfigurableApplicationContext context;
+
+		private final LockRegistry locks;
+
+		private final JdbcTemplate jdbc;
+
+		private final TransactionTemplate transaction;
+
+		private final AtomicReference<Runnable> atCommit = new AtomicReference<>(NOTHING);
+
+		private final AtomicInteger unrelatedCommits = new AtomicInteger();
+
+		Instance(String url, String... properties) {
+			Stream<String> defaults = Stream.of("dlock.store=redis", "dlock.host=127.0.0.1",
+					"dlock.port=" + redis.port(), "dlock.ttl=1m", "spring.datasource.url=" + url,
+					"spring.datasource.username=dlock", "spring.datasource.hikari.minimum-idle=1",
+					"spring.autoconfigure.exclude=");
+			this.context = TestApplication
+				.builder(TestApplication.Application.class, FencedDataSourceTests.Application.class)
+				.run(Stream.concat(defaults, Stream.of(properties)).map("--"::concat).toArray(String[]::new));
+			this.locks = this.context.getBean(LockRegistry.class);
+			this.jdbc = new JdbcTemplate(this.context.getBean(DataSource.class));
+			this.transaction = this.context.getBean(TransactionTemplate.class);
+			// MySQL would otherwise keep the snapshot of a query that precedes the lock.
+			this.transaction.setIsolationLevel(TransactionDefinition.ISOLATION_READ_COMMITTED);
+			this.context.getBean(ConfigurableTransactionManager.class).addListener(this);
+		}
+
+		DistributedLock lock() {
+			return this.locks.obtain(KEY);
+		}
+
+		void inTransaction(Runnable work) {
+			this.transaction.executeWithoutResult((status) -> work.run());
+		}
+
+		void deposit(Runnable afterRead) {
+			inTransaction(() -> {
+				int balance = this.jdbc.queryForObject("SELECT balance FROM account", Integer.class);
+				afterRead.run();
+				this.jdbc.update("UPDATE account SET balance = ?", balance + 1);
+			});
+		}
+
+		/** Runs an action between dlock's final check and the commit. */
+		void atNextCommit(Runnable action) {
+			this.atCommit.set(action);
+		}
+
+		@Override
+		public void beforeCommit(TransactionExecution execution) {
+			this.atCommit.getAndSet(NOTHING).run();
+		}
+
+		/** Returns the idle timeout and the advisory locks of a pooled connection. */
+		String sessionState() {
+			if (server.url().startsWith("jdbc:postgresql")) {
+				return this.jdbc.queryForObject("SHOW idle_in_transaction_session_timeout", String.class)
+						+ advisoryLockCount();
+			}
+			String name = "dlock " + Long.toHexString(AdvisoryLocks.id("key " + KEY)) + " ";
+			return this.jdbc.queryForList("SHOW VARIABLES LIKE '%timeout'") + this.jdbc.queryForObject(
+					"SELECT CONCAT_WS(' ', CONNECTION_ID(), @dlock_wait_timeout, IS_FREE_LOCK(CONCAT(?, MOD(CONNECTION_ID(), 8))))",
+					String.class, name);
+		}
+
+		@Override
+		public void close() {
+			this.context.close();
+		}
+
+	}
+
+}
