@@ -51,9 +51,7 @@ class AcquiredLeaseTests {
 	@BeforeEach
 	void start() {
 		this.jdbc.execute("CREATE TABLE payment (id INT)");
-		SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofHours(1),
-				(lease, transactionName) -> {
-				});
+		SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofHours(1));
 		binding.register(this.manager);
 		this.locks.setTransactionBinding(binding);
 	}

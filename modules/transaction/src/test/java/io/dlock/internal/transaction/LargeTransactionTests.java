@@ -46,13 +46,10 @@ class LargeTransactionTests {
 
 	private final JdbcTransactionManager manager = new JdbcTransactionManager(this.database);
 
-	private TransactionalLease lastUsed;
-
 	/** Whether the assertions passed, because the rollback replaces their errors. */
 	private boolean verified;
 
-	private final SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofHours(1),
-			(lease, transactionName) -> this.lastUsed = lease);
+	private final SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofHours(1));
 
 	@BeforeEach
 	void start() {
@@ -73,7 +70,7 @@ class LargeTransactionTests {
 			for (int i = 0; i < 20; i++) {
 				lockAndUnlock("item:" + i);
 			}
-			TransactionalLease observed = spy(this.lastUsed);
+			TransactionalLease observed = spy(this.binding.boundLeases("item:19").get(0));
 			this.binding.bind(observed, mock(Lease.class));
 			clearInvocations(observed);
 			inTransaction(propagation, () -> lockAndUnlock("work"));
@@ -86,7 +83,7 @@ class LargeTransactionTests {
 		try (Lease unrelated = this.locks.registry().obtain("unrelated").acquireAsync().join()) {
 			inTransaction(Propagation.REQUIRED, () -> {
 				lockAndUnlock("item");
-				TransactionalLease observed = spy(this.lastUsed);
+				TransactionalLease observed = spy(this.binding.boundLeases("item").get(0));
 				this.binding.bind(observed, mock(Lease.class));
 				unrelated.reportStaleToken(unrelated.fencingToken() + 1);
 				inTransaction(Propagation.NESTED, () -> lockAndUnlock("first"));
@@ -104,7 +101,7 @@ class LargeTransactionTests {
 			.obtain("lost", LockOptions.defaults().withUntilCommit(!owner.equals("thread")));
 		assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> inTransaction(Propagation.REQUIRED, () -> {
 			lockAndUnlock("item");
-			TransactionalLease observed = spy(this.lastUsed);
+			TransactionalLease observed = spy(this.binding.boundLeases("item").get(0));
 			this.binding.bind(observed, mock(Lease.class));
 			lock.lock();
 			if (owner.equals("transaction")) {

@@ -35,7 +35,6 @@ import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -43,6 +42,10 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
+import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.ArgumentMatchers.argThat;
+import static org.mockito.BDDMockito.willThrow;
+import static org.mockito.Mockito.spy;
 
 /**
  * Tests that a transaction cannot commit after its lock has been lost or released.
@@ -61,9 +64,7 @@ class LostLockTests {
 
 	private final JdbcTransactionManager transactionManager = new JdbcTransactionManager(this.database);
 
-	private final SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofSeconds(2),
-			(lease, transactionName) -> {
-			});
+	private final SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofSeconds(2));
 
 	@BeforeEach
 	void start() {
@@ -188,12 +189,8 @@ class LostLockTests {
 	void closeGroupWhenOneLeaseFailsReleasesOthers() throws InterruptedException {
 		DataAccessResourceFailureException connectionFailure = new DataAccessResourceFailureException(
 				"Connection reset");
-		SpringTransactionBinding failing = new SpringTransactionBinding(List::of, Duration.ofSeconds(1),
-				(lease, name) -> {
-					if (lease.key().equals("b") && TransactionSynchronizationManager.isActualTransactionActive()) {
-						throw connectionFailure;
-					}
-				});
+		SpringTransactionBinding failing = spy(new SpringTransactionBinding(List::of, Duration.ofSeconds(1)));
+		willThrow(connectionFailure).given(failing).bind(argThat((lease) -> lease.key().equals("b")), any());
 		JdbcTransactionManager manager = new JdbcTransactionManager(this.jdbc.getDataSource());
 		manager.addListener(failing);
 		try (InMemoryLocks separateLocks = new InMemoryLocks()) {

@@ -99,8 +99,7 @@ class OverlappingHoldersTests {
 
 			};
 			SpringTransactionBinding binding = new SpringTransactionBinding(
-					() -> List.of(new TransactionFence(fence, dataSource)), Duration.ofSeconds(2), (lease, name) -> {
-					});
+					() -> List.of(new TransactionFence(fence, dataSource)), Duration.ofSeconds(2));
 			this.locks.setTransactionBinding(binding);
 			binding.register(this.transactionManager);
 		}

@@ -57,8 +57,7 @@ class SavepointTests {
 
 	@BeforeEach
 	void start() {
-		SpringTransactionBinding binding = new SpringTransactionBinding(List::of, TIMEOUT, (lease, transactionName) -> {
-		});
+		SpringTransactionBinding binding = new SpringTransactionBinding(List::of, TIMEOUT);
 		binding.register(this.manager);
 		this.locks.setTransactionBinding(binding);
 		this.locks.start();

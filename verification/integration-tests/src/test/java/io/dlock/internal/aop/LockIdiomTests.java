@@ -56,9 +56,7 @@ class LockIdiomTests {
 
 	@BeforeEach
 	void joinTransactions() {
-		SpringTransactionBinding binding = new SpringTransactionBinding(List::of, AopTestContext.TIMEOUT,
-				(lease, name) -> {
-				});
+		SpringTransactionBinding binding = new SpringTransactionBinding(List::of, AopTestContext.TIMEOUT);
 		binding.register(this.transactions);
 		this.locks.setTransactionBinding(binding);
 	}

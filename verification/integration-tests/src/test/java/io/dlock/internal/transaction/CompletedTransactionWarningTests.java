@@ -162,8 +162,7 @@ class CompletedTransactionWarningTests {
 
 		@Bean
 		SpringTransactionBinding binding() {
-			return new SpringTransactionBinding(List::of, Duration.ofHours(1), (lease, name) -> {
-			});
+			return new SpringTransactionBinding(List::of, Duration.ofHours(1));
 		}
 
 		@Bean

@@ -1,0 +1,234 @@
+package io.dlock.internal.hibernate;
+
+import java.io.Serializable;
+import java.math.BigDecimal;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
+
+import jakarta.persistence.AttributeConverter;
+import jakarta.persistence.CascadeType;
+import jakarta.persistence.CollectionTable;
+import jakarta.persistence.Column;
+import jakarta.persistence.Convert;
+import jakarta.persistence.ElementCollection;
+import jakarta.persistence.Embeddable;
+import jakarta.persistence.Embedded;
+import jakarta.persistence.Entity;
+import jakarta.persistence.FetchType;
+import jakarta.persistence.Id;
+import jakarta.persistence.IdClass;
+import jakarta.persistence.Inheritance;
+import jakarta.persistence.InheritanceType;
+import jakarta.persistence.JoinColumn;
+import jakarta.persistence.Lob;
+import jakarta.persistence.ManyToOne;
+import jakarta.persistence.MapKeyColumn;
+import jakarta.persistence.OneToMany;
+import jakarta.persistence.OrderColumn;
+import jakarta.persistence.PostLoad;
+import jakarta.persistence.Transient;
+import jakarta.persistence.Version;
+import org.hibernate.annotations.Cache;
+import org.hibernate.annotations.CacheConcurrencyStrategy;
+import org.hibernate.annotations.DynamicUpdate;
+import org.hibernate.annotations.Immutable;
+import org.hibernate.annotations.OptimisticLockType;
+import org.hibernate.annotations.OptimisticLocking;
+import org.hibernate.annotations.TenantId;
+
+/**
+ * The entities of {@link LoadedEntityTests}.
+ */
+final class Shop {
+
+	private Shop() {
+	}
+
+	@Entity(name = "wallet")
+	static class Wallet {
+
+		static final AtomicInteger postLoads = new AtomicInteger();
+
+		@Id
+		int id;
+
+		int balance;
+
+		String note;
+
+		@Column(precision = 10, scale = 2)
+		BigDecimal rate;
+
+		@Column(columnDefinition = "timestamp(0) null")
+		Instant seen;
+
+		@Embedded
+		Savings savings;
+
+		@Convert(converter = SettingsConverter.class)
+		Settings settings;
+
+		@ManyToOne
+		@JoinColumn(name = "customer")
+		Customer customer;
+
+		@OneToMany(cascade = CascadeType.ALL, orphanRemoval = true)
+		@JoinColumn(name = "wallet", nullable = false)
+		List<Item> items = new ArrayList<>();
+
+		@ElementCollection
+		@CollectionTable(name = "tag", joinColumns = @JoinColumn(name = "wallet"))
+		Set<String> tags = new HashSet<>();
+
+		@ElementCollection
+		@CollectionTable(name = "quota", joinColumns = @JoinColumn(name = "wallet"))
+		@MapKeyColumn(name = "name")
+		Map<String, Integer> quotas = new HashMap<>();
+
+		@ElementCollection
+		@CollectionTable(name = "goal", joinColumns = @JoinColumn(name = "wallet"))
+		@OrderColumn(name = "place")
+		List<Savings> goals = new ArrayList<>();
+
+		@Transient
+		int available;
+
+		@PostLoad
+		void derive() {
+			postLoads.incrementAndGet();
+			this.available = this.balance;
+		}
+
+	}
+
+	@Embeddable
+	static class Savings {
+
+		Integer cents;
+
+		String purpose;
+
+	}
+
+	/** Has no {@code equals} method. */
+	static class Settings {
+
+		String text;
+
+	}
+
+	static class SettingsConverter implements AttributeConverter<Settings, String> {
+
+		@Override
+		public String convertToDatabaseColumn(Settings settings) {
+			return (settings != null) ? settings.text : null;
+		}
+
+		@Override
+		public Settings convertToEntityAttribute(String text) {
+			Settings settings = new Settings();
+			settings.text = text;
+			return (text != null) ? settings : null;
+		}
+
+	}
+
+	@Entity(name = "customer")
+	@Inheritance(strategy = InheritanceType.JOINED)
+	static class Customer {
+
+		@Id
+		int id;
+
+		String name;
+
+	}
+
+	@Entity(name = "company")
+	static class Company extends Customer {
+
+		@Lob
+		String contract;
+
+	}
+
+	@Entity(name = "item")
+	static class Item {
+
+		@Id
+		int id;
+
+		int amount;
+
+		@Version
+		int version;
+
+	}
+
+	@Entity(name = "stock")
+	@DynamicUpdate
+	@OptimisticLocking(type = OptimisticLockType.ALL)
+	static class Stock {
+
+		@Id
+		int product;
+
+		int amount;
+
+	}
+
+	@Entity(name = "price")
+	@Immutable
+	@IdClass(Price.Key.class)
+	static class Price {
+
+		@Id
+		int store;
+
+		@Id
+		int product;
+
+		int cents;
+
+		record Key(int store, int product) implements Serializable {
+		}
+
+	}
+
+	@Entity(name = "plan")
+	@Cache(usage = CacheConcurrencyStrategy.NONSTRICT_READ_WRITE)
+	static class Plan {
+
+		@Id
+		int id;
+
+		int seats;
+
+		@ElementCollection(fetch = FetchType.EAGER)
+		@CollectionTable(name = "feature", joinColumns = @JoinColumn(name = "plan"))
+		@Cache(usage = CacheConcurrencyStrategy.NONSTRICT_READ_WRITE)
+		Set<String> features = new HashSet<>();
+
+	}
+
+	/** Belongs to the second persistence unit. */
+	@Entity(name = "ledger")
+	static class Ledger {
+
+		@Id
+		int id;
+
+		@TenantId
+		String tenant;
+
+		int total;
+
+	}
+
+}
