@@ -15,11 +15,14 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * <li>A <em>repair</em> derives from the current state whatever may have been dropped,
  * such as a request that has to be sent again. It must do no harm if nothing was.
  * <li>A {@link Step} runs listeners, whose progress no state reveals. It is retried until
- * it ends without the error.
+ * it ends without the error, or keeps failing although the heap has room.
  * </ul>
  * This class is thread-safe.
  */
 final class HeapRecovery {
+
+	/** A listener that needs more memory than the heap has must not keep its lock. */
+	private static final int MAX_ATTEMPTS_WITH_ROOM = 3;
 
 	private final Executor eventThreads;
 
@@ -52,7 +55,7 @@ final class HeapRecovery {
 	 * Creates a step. This allocates, so it has to precede the change of state after
 	 * which the step {@linkplain Step#markDue() is due}.
 	 */
-	Step prepare(Runnable action) {
+	Step prepare(Action action) {
 		Step step = new Step(action);
 		this.steps.add(step);
 		return step;
@@ -85,14 +88,35 @@ final class HeapRecovery {
 		this.probe.clear();
 	}
 
+	/** Returns whether a tenth of the heap is free. */
+	private static boolean hasRoom() {
+		Runtime runtime = Runtime.getRuntime();
+		return runtime.totalMemory() - runtime.freeMemory() < runtime.maxMemory() * 0.9;
+	}
+
+	/** The code of a {@link Step}. */
+	interface Action {
+
+		/**
+		 * Makes an attempt.
+		 * @param last whether no retry would follow, so that the action has to continue
+		 * after a listener's error
+		 */
+		void run(boolean last);
+
+	}
+
 	/** A step in stopping work. Of concurrent attempts to run it, only one has effect. */
 	final class Step implements Runnable {
 
-		private final Runnable action;
+		private final Action action;
+
+		/** Only the thread that has reset {@link #due} accesses this field. */
+		private int attemptsWithRoom;
 
 		private final AtomicBoolean due = new AtomicBoolean();
 
-		private Step(Runnable action) {
+		private Step(Action action) {
 			this.action = action;
 		}
 
@@ -111,14 +135,15 @@ final class HeapRecovery {
 			if (!this.due.compareAndSet(true, false)) {
 				return;
 			}
+			boolean last = hasRoom() && ++this.attemptsWithRoom >= MAX_ATTEMPTS_WITH_ROOM;
 			try {
-				this.action.run();
-			}
-			catch (OutOfMemoryError ex) {
-				markDue();
-				return;
+				this.action.run(last);
 			}
 			catch (RuntimeException | Error ex) {
+				if (ex instanceof OutOfMemoryError && !last) {
+					markDue();
+					return;
+				}
 				discard();
 				throw ex;
 			}
