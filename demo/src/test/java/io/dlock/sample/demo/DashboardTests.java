@@ -94,18 +94,11 @@ class DashboardTests {
 			await().atMost(Duration.ofMinutes(1))
 				.untilAsserted(() -> assertThat(this.browser.findElement(By.id("locks")).getText())
 					.contains("payment-provider", "5 of 5 permits", "2 on this instance", "3 on shop@web-2"));
-			screenshot("dashboard");
+			Browser.screenshot(this.browser, "dashboard");
 			Browser.setColorScheme(this.browser, "dark");
-			screenshot("dashboard-dark");
+			Browser.screenshot(this.browser, "dashboard-dark");
 			permits.forEach(Permit::close);
 		}
-	}
-
-	/** Waits for a current scan, so that the list of locks has no note about its age. */
-	private void screenshot(String name) throws IOException {
-		await().atMost(Duration.ofMinutes(1))
-			.until(() -> this.browser.findElement(By.id("locks-summary")).getText().equals("3 held"));
-		Browser.screenshot(this.browser, name);
 	}
 
 	private ConfigurableApplicationContext startInstance(String host, Class<?>... sources) {

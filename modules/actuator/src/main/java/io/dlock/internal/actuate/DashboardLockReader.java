@@ -72,6 +72,7 @@ final class DashboardLockReader {
 			List<String> scanned = findMatchingKeys(scan.listing(), search);
 			Set<String> keys = new LinkedHashSet<>(requiredKeys);
 			keys.add(search);
+			keys.add(search.strip());
 			scanned.stream().limit(limit).forEach(keys::add);
 			instance.awaitedLocks().stream().limit(limit).map(AwaitedLockDescriptor::key).forEach(keys::add);
 			List<String> held = findMatchingKeys(instance, search);
@@ -107,7 +108,7 @@ final class DashboardLockReader {
 	}
 
 	private static boolean matches(String search, String... texts) {
-		String part = search.toLowerCase(Locale.ROOT);
+		String part = search.strip().toLowerCase(Locale.ROOT);
 		return Stream.of(texts).anyMatch((text) -> text.toLowerCase(Locale.ROOT).contains(part));
 	}
 

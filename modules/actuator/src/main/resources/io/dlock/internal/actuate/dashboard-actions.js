@@ -1,6 +1,6 @@
 // Confirms and performs the user's actions.
 
-import { byId } from './dashboard-dom.js';
+import { byId, restoreFocus } from './dashboard-dom.js';
 
 /**
  * Performs an action once the user has confirmed it. A failure stays visible until the user dismisses it or confirms
@@ -35,4 +35,7 @@ function showFailure(text) {
 	byId('action-failure-text').textContent = text;
 }
 
-byId('dismiss').onclick = () => showFailure('');
+byId('dismiss').onclick = () => {
+	showFailure('');
+	restoreFocus();
+};

@@ -46,12 +46,13 @@ export function actionButton(label, target, onclick) {
 }
 
 export const searchText = () => byId('search').value;
-export const matchesSearch = (...texts) => texts.some((text) => text?.toLowerCase().includes(searchText().toLowerCase()));
+export const matchesSearch = (...texts) => texts.some((text) => text?.toLowerCase().includes(searchText().trim().toLowerCase()));
 
 // An open dialog has the focus, and returns it to this element.
 let lastFocused = null;
 document.querySelector('main').addEventListener('focusin', ({ target }) => lastFocused = target);
 
+export const restoreFocus = () => lastFocused?.focus({ preventScroll: true });
 export const hasFocus = (node) => node.contains(byId('confirmation').open ? lastFocused : document.activeElement);
 
 /** Shows or hides an element. One that has the focus stays visible, because hiding it would drop the focus. */

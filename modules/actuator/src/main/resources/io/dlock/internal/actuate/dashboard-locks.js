@@ -6,13 +6,10 @@ import {
 	actionButton, byId, element, instanceLabel, keyLabel, matchesSearch, muted, renderTable, searchText, setText, setVisible,
 } from './dashboard-dom.js';
 import {
-	DAY, SECOND, count, formatDuration, formatElapsed, formatPreciseDuration, formatTime, instanceName, parseDuration,
+	DAY, SECOND, count, formatElapsed, formatPreciseDuration, formatTime, instanceName, parseDuration,
 } from './dashboard-format.js';
 
 export const MAX_LOCK_LIMIT = 500;
-
-// A snapshot is displayed for another second, so a scan that is older than this needs a notice.
-const MAX_SCAN_AGE = SECOND;
 
 const revokedLeases = new Set();
 // By lease, the longest time to expiry that has been seen, which is the full width of the bar.
@@ -39,7 +36,7 @@ function collectLocks({ locks, instance: { instanceId, heldLocks } }) {
 
 /** Orders an exact match of the search first, then the most contended locks, then the oldest. */
 function compareLocks(a, b) {
-	return (b.key === searchText()) - (a.key === searchText())
+	return (b.key === searchText().trim()) - (a.key === searchText().trim())
 		|| b.waiters.length - a.waiters.length
 		|| (a.acquiredAt ?? '').localeCompare(b.acquiredAt ?? '')
 		|| a.key.localeCompare(b.key);
@@ -157,24 +154,25 @@ function confirmForceRelease({ key, instanceId, sharedHolders, waiters }, time) 
 
 /** Says what the list leaves out. Its rows are current, but the scan that finds other instances' locks may be older. */
 function describeList(rowCount, truncated, { error, scanAge }) {
-	const parts = [`${rowCount} ${truncated ? 'shown' : 'held'}`];
+	const completeLabel = searchText() ? 'matching' : 'held';
+	const parts = [`${rowCount} ${truncated ? 'shown' : completeLabel}`];
 	if (truncated && !searchText()) {
 		parts.push('Search by key to find others');
 	}
-	if (!error && parseDuration(scanAge) > MAX_SCAN_AGE) {
-		parts.push(`Locks acquired in the last ${formatDuration(parseDuration(scanAge) + SECOND)} may be missing`);
+	if (!error) {
+		parts.push(`Scanned for new locks ${Math.ceil(parseDuration(scanAge) / SECOND)} s ago`);
 	}
 	return parts.join('. ');
 }
 
-function describeEmptyList(truncated, { search, locks }) {
+function describeEmptyList(truncated, { search }) {
 	if (search !== searchText()) {
 		return 'Searching...';
 	}
-	if (truncated || parseDuration(locks.scanAge) > MAX_SCAN_AGE) {
-		return search ? 'No exact match. Partial matches may be missing.' : 'No locks were found. Search for an exact key.';
+	if (truncated) {
+		return search ? 'No exact match. Partial matches may be missing.' : 'The list is incomplete. Search for an exact key.';
 	}
-	return search ? 'No matching lock is held.' : 'No locks are held.';
+	return search ? 'No matching lock was found.' : 'No locks were found.';
 }
 
 export function renderLocks(snapshot) {
@@ -207,7 +205,8 @@ export function renderAwaitedLocks(snapshot) {
 	const locksByKey = new Map(collectLocks(snapshot).map((lock) => [lock.key, lock]));
 	// A request that is on its way to the store, such as the claim of a job, is not waiting for anyone yet.
 	const isWaiting = ({ key, kind, position }) => position || (kind !== 'JOB' && (locks.error || locksByKey.has(key)));
-	const awaited = instance.awaitedLocks.slice(0, limit).filter(isWaiting);
+	const awaited = instance.awaitedLocks.slice(0, limit).filter(isWaiting)
+		.filter(({ key }) => matchesSearch(key, locksByKey.get(key)?.instanceId));
 	renderTable('awaited-locks', awaited.map((wait) => awaitedLockRow(wait, locksByKey.get(wait.key), snapshot)));
 	setVisible(byId('more-awaited-locks'), instance.awaitedLocks.length > limit);
 	setText(byId('more-awaited-locks'), `This instance is waiting for more than ${count(limit, 'lock')}.`);

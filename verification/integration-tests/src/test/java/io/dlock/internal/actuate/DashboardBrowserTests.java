@@ -204,14 +204,20 @@ class DashboardBrowserTests extends AbstractDashboardTests {
 		open();
 		this.applications.start("other", this.redis).hold("jobs.nightly");
 		String failure = "Failed to run job 'jobs.nightly'. The lock of job 'jobs.nightly' is held by other";
-		for (String button : List.of("#dismiss", "button[aria-label='Pause jobs.nightly']")) {
-			click("button[aria-label='Run jobs.nightly']");
-			confirm();
-			await(() -> text("#messages").get(0).contains(failure));
-			awaitRefreshes(1);
-			assertThat(text("#messages").get(0)).contains(failure);
-			click(button);
-		}
+		String run = "button[aria-label='Run jobs.nightly']";
+		click(run);
+		confirm();
+		await(() -> text("#messages").get(0).contains(failure));
+		awaitRefreshes(1);
+		assertThat(text("#messages").get(0)).contains(failure);
+		click("#dismiss");
+		assertThat(text("#messages").get(0)).doesNotContain(failure);
+		assertThat(text(run + ":focus")).hasSize(1);
+
+		click(run);
+		confirm();
+		await(() -> text("#messages").get(0).contains(failure));
+		click("button[aria-label='Pause jobs.nightly']");
 		confirm();
 		await(() -> !text("#messages").get(0).contains(failure));
 	}
@@ -222,7 +228,7 @@ class DashboardBrowserTests extends AbstractDashboardTests {
 		this.applications.start("web-7", this.redis).hold("imports");
 		try (Lease local = this.application.getBean(LockRegistry.class).obtain("a&b #1").acquire()) {
 			awaitRows("imports", local.key());
-			browser.findElement(By.id("search")).sendKeys("WEB-7");
+			browser.findElement(By.id("search")).sendKeys("WEB-7 ");
 			awaitRows("imports");
 			browser.navigate().refresh();
 			awaitRows("imports");
@@ -246,6 +252,8 @@ class DashboardBrowserTests extends AbstractDashboardTests {
 		await(() -> text("#awaited-locks td").equals(List.of("imports", "web-1", "1", "1")));
 		hold("imports", "web-2");
 		await(() -> text("#awaited-locks td").equals(List.of("imports", "web-2", "1", "1")));
+		browser.findElement(By.id("search")).sendKeys("web-1");
+		await(() -> text("#awaited-locks td").isEmpty());
 		waiter.cancel(true);
 	}
 
@@ -401,14 +409,14 @@ class DashboardBrowserTests extends AbstractDashboardTests {
 	@Test
 	void incompleteListDoesNotClaimThatNoLockIsHeld() {
 		open();
-		await(() -> text("#no-locks").contains("No locks are held."));
+		await(() -> text("#no-locks").contains("No locks were found."));
 		// Simulates a scan that reaches its deadline before it finds a lock.
 		changeSnapshots("snapshot.locks.truncated = true");
 		browser.findElement(By.id("search")).sendKeys("x");
 		await(() -> browser.findElement(By.id("more-locks")).isDisplayed());
-		assertThat(text("#no-locks, #locks-summary")).noneMatch((text) -> text.contains("held"));
+		assertThat(text("#no-locks, #locks-summary")).noneMatch((text) -> text.matches(".*(held|matching|found).*"));
 		browser.findElement(By.id("search")).sendKeys(Keys.BACK_SPACE);
-		assertThat(text("#no-locks, #locks-summary")).noneMatch((text) -> text.contains("held"));
+		assertThat(text("#no-locks, #locks-summary")).noneMatch((text) -> text.matches(".*(held|matching|found).*"));
 	}
 
 	@Test

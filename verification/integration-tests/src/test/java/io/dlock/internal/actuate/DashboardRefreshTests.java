@@ -96,8 +96,7 @@ class DashboardRefreshTests extends AbstractDashboardTests {
 		long seconds = Duration.ofNanos(System.nanoTime() - start).toSeconds() + 2;
 		assertThat(countCalls("scan")).isLessThanOrEqualTo(1 + seconds / 10);
 		assertThat(countCalls("evalsha")).isLessThanOrEqualTo(60 * seconds + 500 * (1 + seconds / 10));
-		await(() -> text("#locks-summary").get(0)
-			.matches("50 shown.* Locks acquired in the last \\d+ s may be missing"));
+		await(() -> text("#locks-summary").get(0).matches("50 shown.* Scanned for new locks \\d+ s ago"));
 		screenshot("many-locks", 1280, 1300);
 		click("#more-locks");
 		await(() -> text("#locks .key").size() == 500);
