@@ -122,8 +122,10 @@ function addInstance(port, index) {
 			if (label === 'Kill') {
 				instance.killedAt = clickedAt;
 			}
+			instance.pausing = label === 'Pause';
 			// A killed instance never responds, and a paused one only when it resumes.
 			await fetch(url(port, path), { method: 'POST' }).catch(() => {});
+			instance.pausing = false;
 			// Windows can take longer than REQUEST_TIMEOUT to refuse a connection, which polling would report as a pause.
 			if (label === 'Kill') {
 				setState(instance, 'killed', clickedAt);
@@ -140,6 +142,7 @@ function addInstance(port, index) {
 		since: Date.now(),
 		respondedAt: 0,
 		killedAt: 0,
+		pausing: false,
 	};
 	instances.push(instance);
 	renderInstance(instance);
@@ -203,15 +206,15 @@ function renderInstance(instance) {
 		unknown: ['Connecting', '…'],
 		leader: ['Leader', ': importing orders'],
 		follower: ['Follower', ''],
-		paused: ['Paused', ` for ${elapsed} s`],
+		paused: [instance.pausing ? 'Paused' : 'Not responding', ` for ${elapsed} s`],
 		killed: describeKilled(instance),
 	}[instance.state];
 	instance.header.className = instance.state;
 	instance.status.textContent = label;
 	append(instance.status, 'span', detail);
 	instance.buttons.forEach((button) => button.disabled = !isOnline(instance));
-	for (const list of [instance.electionEvents, instance.lockEvents]) {
-		list.parentElement.classList.toggle('offline', !isOnline(instance));
+	for (const cell of document.querySelectorAll(`td:nth-of-type(${instances.indexOf(instance) + 1})`)) {
+		cell.classList.toggle('offline', !isOnline(instance));
 	}
 }
 
@@ -299,7 +302,7 @@ function renderInvoices({ invoices, deliveries, waiting }) {
 			row = document.createElement('tr');
 			row.id = `invoice-${invoice.id}`;
 			append(append(row, 'th', `#${invoice.id}`), 'span');
-			instances.forEach(() => append(row, 'td'));
+			instances.forEach((instance) => append(row, 'td', '', isOnline(instance) ? '' : 'offline'));
 			body.prepend(row);
 		}
 		const delay = waiting.find(({ id }) => id === invoice.id)?.delayMillis ?? 0;
@@ -334,7 +337,6 @@ function renderDeliveries(row, invoice, deliveries, delay) {
 				append(cell, 'i', outcome, outcome);
 			}
 		}
-		cell.classList.toggle('offline', !isOnline(instance));
 	});
 }
 

@@ -94,6 +94,8 @@ class DashboardTests {
 			await().atMost(Duration.ofMinutes(1))
 				.untilAsserted(() -> assertThat(this.browser.findElement(By.id("locks")).getText())
 					.contains("payment-provider", "5 of 5 permits", "2 on this instance", "3 on shop@web-2"));
+			await().atMost(Duration.ofMinutes(1))
+				.until(() -> this.browser.findElements(By.cssSelector("#locks .renewed")).size() == 3);
 			Browser.screenshot(this.browser, "dashboard");
 			Browser.setColorScheme(this.browser, "dark");
 			Browser.screenshot(this.browser, "dashboard-dark");

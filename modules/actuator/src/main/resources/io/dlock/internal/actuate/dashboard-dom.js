@@ -126,8 +126,20 @@ function updateNode(node, model) {
 }
 
 /**
- * Updates a table. While the pointer is on a button, the rows down to that button keep their place and height, so that
- * the click hits what the user has aimed at. Their values are still updated.
+ * Runs an update without moving the button under the pointer, which could otherwise be replaced by the button of another
+ * lock. If the content above it grows or shrinks, the page is shifted by that amount until the pointer leaves.
+ */
+export function keepHoveredButtonInPlace(update) {
+	const button = document.querySelector('td button:hover');
+	const top = button?.getBoundingClientRect().top;
+	update();
+	const { style } = document.body;
+	style.top = button?.isConnected ? `${parseFloat(style.top || 0) + top - button.getBoundingClientRect().top}px` : '';
+}
+
+/**
+ * Updates a table. While the pointer is on a button, the rows down to that button keep their order, so that the click
+ * hits what the user has aimed at. Their values are still updated.
  * @param rows the key, the class and the contents of the cells of each row
  */
 export function renderTable(id, rows) {
@@ -137,7 +149,6 @@ export function renderTable(id, rows) {
 	const aimedAt = body.querySelector('button:hover')?.closest('tr');
 	const pinned = [...body.rows].slice(0, aimedAt ? aimedAt.sectionRowIndex + 1 : 0).map((row) => {
 		const update = rowsByKey.get(row.dataset.key) ?? createPlaceholder(row);
-		update.style.height = `${row.getBoundingClientRect().height}px`;
 		rowsByKey.delete(row.dataset.key);
 		return update;
 	});

@@ -12,8 +12,8 @@ import {
 export const MAX_LOCK_LIMIT = 500;
 
 const revokedLeases = new Set();
-// By lease, the longest time to expiry that has been seen, which is the full width of the bar.
-let longestExpiry = new Map();
+// What this page has seen of each lease in the latest snapshot. See observeLease.
+let observedLeases = new Map();
 
 const leaseId = ({ key, fencingToken }) => `${fencingToken} ${key}`;
 const isShared = ({ kind }) => kind === 'SEMAPHORE' || kind === 'READ_LOCK';
@@ -54,6 +54,16 @@ function describeOwner(lock, { jobs, workers }) {
 	}
 	const worker = workers.find(({ key }) => key === lock.key);
 	return worker ? `Worker '${worker.name}'` : '';
+}
+
+/**
+ * The store does not record a lease's TTL, so the longest time to expiry is the full width of its bar. That makes an
+ * abandoned lease look full at first, and the bar therefore turns green only when a renewal has been seen.
+ */
+function observeLease(lock) {
+	const remaining = parseDuration(lock.expiresIn);
+	const previous = observedLeases.get(leaseId(lock)) ?? { remaining, longest: 1, renewed: false };
+	return { remaining, longest: Math.max(previous.longest, remaining), renewed: previous.renewed || remaining > previous.remaining };
 }
 
 function expiryBar(fraction) {
@@ -118,8 +128,8 @@ function waitersCell({ key, waiters, sharedHolders }, { instance }) {
 function lockRow(lock, snapshot) {
 	const { key, acquiredAt } = lock;
 	const revoked = revokedLeases.has(leaseId(lock));
-	const remaining = parseDuration(lock.expiresIn);
-	const fraction = remaining / longestExpiry.get(leaseId(lock));
+	const { remaining, longest, renewed } = observedLeases.get(leaseId(lock));
+	const fraction = remaining / longest;
 	const holder = holderCell(lock, snapshot);
 	if (revoked) {
 		holder.push(element('small', 'revoked', 'warning'));
@@ -128,7 +138,8 @@ function lockRow(lock, snapshot) {
 	// A lock without an acquisition time has a value that dlock did not write and cannot revoke.
 	const actions = writable && acquiredAt && !revoked
 		? [actionButton('Force release', key, () => confirmForceRelease(lock, snapshot.time))] : [];
-	const className = revoked || fraction < 0.4 ? 'expiring' : '';
+	const healthyClass = renewed ? 'renewed' : '';
+	const className = revoked || fraction < 0.4 ? 'expiring' : healthyClass;
 	const cells = [[keyLabel(key)], holder, heldForCell(lock, snapshot), expiry, waitersCell(lock, snapshot), actions];
 	return { key, className, cells };
 }
@@ -156,8 +167,8 @@ function confirmForceRelease({ key, instanceId, sharedHolders, waiters }, time) 
 function describeList(rowCount, truncated, { error, scanAge }) {
 	const completeLabel = searchText() ? 'matching' : 'held';
 	const parts = [`${rowCount} ${truncated ? 'shown' : completeLabel}`];
-	if (truncated && !searchText()) {
-		parts.push('Search by key to find others');
+	if (truncated) {
+		parts.push(searchText() ? 'Only an exact key is sure to be found' : 'Search by key to find others');
 	}
 	if (!error) {
 		parts.push(`Scanned for new locks ${Math.ceil(parseDuration(scanAge) / SECOND)} s ago`);
@@ -178,8 +189,7 @@ function describeEmptyList(truncated, { search }) {
 export function renderLocks(snapshot) {
 	const { instance, limit, locks: { error } } = snapshot;
 	const all = collectLocks(snapshot);
-	longestExpiry = new Map(all.map((lock) =>
-		[leaseId(lock), Math.max(longestExpiry.get(leaseId(lock)) ?? 1, parseDuration(lock.expiresIn))]));
+	observedLeases = new Map(all.map((lock) => [leaseId(lock), observeLease(lock)]));
 	const locks = all.map((lock) => ({ ...lock, owner: describeOwner(lock, snapshot) }))
 		.filter((lock) => matchesSearch(lock.key, lock.owner, ...holderIds(lock)))
 		.sort(compareLocks);

@@ -414,9 +414,11 @@ class DashboardBrowserTests extends AbstractDashboardTests {
 		changeSnapshots("snapshot.locks.truncated = true");
 		browser.findElement(By.id("search")).sendKeys("x");
 		await(() -> browser.findElement(By.id("more-locks")).isDisplayed());
-		assertThat(text("#no-locks, #locks-summary")).noneMatch((text) -> text.matches(".*(held|matching|found).*"));
+		assertThat(text("#no-locks, #locks-summary"))
+			.noneMatch((text) -> text.matches(".*(held|matching|were found|was found).*"));
 		browser.findElement(By.id("search")).sendKeys(Keys.BACK_SPACE);
-		assertThat(text("#no-locks, #locks-summary")).noneMatch((text) -> text.matches(".*(held|matching|found).*"));
+		assertThat(text("#no-locks, #locks-summary"))
+			.noneMatch((text) -> text.matches(".*(held|matching|were found|was found).*"));
 	}
 
 	@Test

@@ -23,6 +23,7 @@ import io.dlock.DistributedSemaphore;
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.Permit;
+import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.testing.TcpProxy;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -129,6 +130,7 @@ class DashboardRefreshTests extends AbstractDashboardTests {
 		hold("invoices", "web-1");
 		browser.get(url(proxy.port()));
 		awaitRows("invoices");
+		assertThat(text("#locks .renewed")).isEmpty();
 		proxy.pause();
 		Instant pausedAt = Instant.now();
 		String alert = evaluateAfter(MAX_AGE_MILLIS, "document.querySelector('#alert').innerText");
@@ -183,6 +185,17 @@ class DashboardRefreshTests extends AbstractDashboardTests {
 		});
 		assertThat(text("dialog[open] h2")).containsExactly("Force-release lock 'second'?");
 		click("dialog button");
+		// The table of jobs grows and then shrinks above the button.
+		for (boolean paused : List.of(true, false)) {
+			pressDuring("Force release second", () -> {
+				List.of("jobs.nightly", "jobs.endless")
+					.forEach((job) -> this.application.getBean(JobOperations.class).setPaused(job, paused, "a test"));
+				await(() -> text("#jobs .warning").size() == (paused ? 2 : 0));
+			});
+			assertThat(text("dialog[open] h2")).containsExactly("Force-release lock 'second'?");
+			click("dialog button");
+			await(() -> "".equals(browser.executeScript("return document.body.style.top")));
+		}
 		pressDuring("Pause jobs.endless", this::startEndlessJob);
 		assertThat(text("dialog[open] h2")).containsExactly("Pause job 'jobs.endless'?");
 		endpoint().cancelJob("jobs.endless", "a test");
