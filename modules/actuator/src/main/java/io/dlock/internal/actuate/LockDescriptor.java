@@ -25,10 +25,11 @@ import org.springframework.boot.actuate.endpoint.OperationResponseBody;
  * @param acquiredAt when the lock was acquired, or {@code null} if dlock did not write
  * its value
  * @param expiresIn the time until the lease expires unless it is renewed
+ * @param revoked whether the lease has been force-released, but not yet given up
  * @param waiters the instances that wait for the lock, in queue order
  */
 public record LockDescriptor(String key, String instanceId, @Nullable Map<String, Long> sharedHolders,
-		long fencingToken, @Nullable Instant acquiredAt, Duration expiresIn,
+		long fencingToken, @Nullable Instant acquiredAt, Duration expiresIn, boolean revoked,
 		List<String> waiters) implements OperationResponseBody {
 
 	static LockDescriptor of(LockHolder holder, LockStatus lock) {
@@ -36,7 +37,7 @@ public record LockDescriptor(String key, String instanceId, @Nullable Map<String
 			.stream()
 			.collect(Collectors.groupingBy(GrantId::instanceId, TreeMap::new, Collectors.counting()));
 		return new LockDescriptor(holder.key(), holder.instanceId(), sharedHolders.isEmpty() ? null : sharedHolders,
-				holder.fencingToken(), holder.acquiredAt(), holder.remaining(), lock.waiters());
+				holder.fencingToken(), holder.acquiredAt(), holder.remaining(), lock.revoked(), lock.waiters());
 	}
 
 }

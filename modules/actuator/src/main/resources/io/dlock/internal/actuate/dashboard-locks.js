@@ -11,7 +11,6 @@ import {
 
 export const MAX_LOCK_LIMIT = 500;
 
-const revokedLeases = new Set();
 // What this page has seen of each lease in the latest snapshot. See observeLease.
 let observedLeases = new Map();
 
@@ -126,8 +125,7 @@ function waitersCell({ key, waiters, sharedHolders }, { instance }) {
 }
 
 function lockRow(lock, snapshot) {
-	const { key, acquiredAt } = lock;
-	const revoked = revokedLeases.has(leaseId(lock));
+	const { key, acquiredAt, revoked } = lock;
 	const { remaining, longest, renewed } = observedLeases.get(leaseId(lock));
 	const fraction = remaining / longest;
 	const holder = holderCell(lock, snapshot);
@@ -155,10 +153,10 @@ function confirmForceRelease({ key, instanceId, sharedHolders, waiters }, time) 
 		action: `force-release lock '${key}'`,
 		explanation: `${holder} ${effect}`,
 		confirmLabel: 'Force release',
-		perform: async () => {
+		perform: () => {
 			// The button is about to disappear, and would otherwise keep its row on the page.
 			byId('locks-title').focus({ preventScroll: true });
-			revokedLeases.add(leaseId(await request('DELETE', '/locks', { key })));
+			return request('DELETE', '/locks', { key });
 		},
 	});
 }

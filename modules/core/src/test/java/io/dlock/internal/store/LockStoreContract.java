@@ -392,8 +392,10 @@ public abstract class LockStoreContract {
 			.isEqualTo(new RenewResult.Lost(LossReason.REVOKED, "it was force-released"));
 		assertThat(this.two.queue(KEY, 1, LONG_TTL).holder()).isEqualTo("app:one");
 		assertThat(this.three.revoke(KEY, "app:one", 1)).as("again").isTrue();
+		assertThat(this.three.describe(KEY).revoked()).isTrue();
 		this.one.release(KEY, 1);
 		this.two.awaitNotification(KEY, 1);
+		assertThat(this.three.describe(KEY).revoked()).isFalse();
 	}
 
 	@Test

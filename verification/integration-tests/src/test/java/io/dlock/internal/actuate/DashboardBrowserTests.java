@@ -258,6 +258,15 @@ class DashboardBrowserTests extends AbstractDashboardTests {
 	}
 
 	@Test
+	void lockThatAnotherUserHasForceReleasedIsShownAsRevoked() {
+		open();
+		hold("imports", "web-1");
+		this.application.getBean(DlockEndpoint.class).forceReleaseLock("imports", "another user");
+		await(() -> text("#locks .expiring .warning").equals(List.of("revoked")));
+		assertThat(text("#locks button")).isEmpty();
+	}
+
+	@Test
 	void corruptLockDoesNotHideOtherLocks() {
 		open();
 		this.redis.cli("RPUSH", "dlock:{corrupt}", "x");

@@ -69,7 +69,7 @@ final class ScriptReplies {
 			metadata.put(stringAt(namesAndValues, i), Metadata.withToken(stringAt(namesAndValues, i + 1)));
 		}
 		List<GrantId> members = ((List<?>) reply.get(5)).stream().map((id) -> GrantId.parse(key, (String) id)).toList();
-		return new LockStatus(holder, waiters, metadata, time, members);
+		return new LockStatus(holder, waiters, metadata, time, members, stringAt(reply, 0).endsWith(" revoked"));
 	}
 
 	/** Parses the reply of {@code find_grants.lua} for the locks with the given keys. */
