@@ -374,8 +374,10 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	}
 
 	private static void record(String job, String cron, String run) {
-		server.cli("HSET", "dlock:{" + job + "}:job", job + " since cron " + cron + " UTC", "1000 ", job + " runs",
-				"1 " + run);
+		// The coverage shows that the server has not just restarted.
+		String runId = server.cli("INFO", "server").replaceFirst("(?s).*run_id:(\\w+).*", "$1");
+		server.cli("HSET", "dlock:{" + job + "}:job", job + " since cron " + cron + " UTC", "1000 ", job + " coverage",
+				"1000 " + runId + "\ncron " + cron + " UTC", job + " runs", "1 " + run);
 	}
 
 	private static Instant lastNewYear() {

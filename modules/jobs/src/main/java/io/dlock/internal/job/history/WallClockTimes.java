@@ -3,8 +3,9 @@ package io.dlock.internal.job.history;
 import java.time.DateTimeException;
 import java.time.Instant;
 import java.time.ZoneId;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
 
 import io.dlock.internal.job.scheduling.FireTimes;
 import io.dlock.internal.job.scheduling.Schedule;
@@ -12,7 +13,8 @@ import io.dlock.internal.job.scheduling.Schedule;
 /**
  * Keeps instances in different time zones from each running a daily job whose cron
  * expression has no zone. If the job has run for 02:00 in Berlin, an instance in London
- * skips its own 02:00 of that day.
+ * skips its own 02:00 of that day. Conversely, an instance in Berlin that replaces one in London
+ * between those two times runs that day's execution.
  * <p>
  * An execution does not record its zone. However, each schedule is stored with the zone
  * of its instance, so the zone is the one in which the scheduled time is a fire time.
@@ -29,10 +31,10 @@ final class WallClockTimes {
 	 */
 	static Instant coveredUntil(StoredJobState state, FireTimes fireTimes) {
 		Instant covered = Instant.MIN;
-		for (ZoneId zone : findOtherZones(state, fireTimes)) {
+		for (ZoneId zone : findOtherZones(state, fireTimes).keySet()) {
 			for (ExecutionRecord execution : state.history().executions()) {
 				Instant local = fireTimes.translateFrom(zone, execution.scheduledTime());
-				if (local != null && local.isAfter(covered) && ranForOtherZone(state, execution)) {
+				if (local.isAfter(covered) && fireTimes.firesOnlyAt(local) && ranForOtherZone(state, execution)) {
 					covered = local;
 				}
 			}
@@ -40,20 +42,40 @@ final class WallClockTimes {
 		return covered;
 	}
 
-	private static List<ZoneId> findOtherZones(StoredJobState state, FireTimes fireTimes) {
-		List<ZoneId> zones = new ArrayList<>();
+	/**
+	 * Returns from when a new zone takes over the fire times of an earlier one, or
+	 * {@link Instant#MAX} if there is nothing to take over.
+	 * @param earliest the time before which executions are left out, in the earlier zone
+	 */
+	static Instant takenOverSince(StoredJobState state, FireTimes fireTimes, Instant earliest) {
+		Instant zoneSince = Objects.requireNonNullElse(JobMetadata.readTimestamp(state.lock(), JobMetadata.zoneName(state.job(), fireTimes)), state.now());
+		Instant takenOver = Instant.MAX;
+		for (Map.Entry<ZoneId, Instant> zone : findOtherZones(state, fireTimes).entrySet()) {
+			Instant translated = fireTimes.translateFrom(zone.getKey(), earliest);
+			Instant since = translated.isAfter(zone.getValue()) ? translated : zone.getValue();
+			Instant first = fireTimes.after(since);
+			if (first != null && !first.isAfter(zoneSince) && fireTimes.firesOnlyAt(first) && since.isBefore(takenOver)) {
+				takenOver = since;
+			}
+		}
+		return takenOver;
+	}
+
+	/** Returns the other zones of an expression, and when each was first seen. */
+	private static Map<ZoneId, Instant> findOtherZones(StoredJobState state, FireTimes fireTimes) {
+		Map<ZoneId, Instant> zones = new HashMap<>();
 		// A declaration that has a zone is the whole name, so nothing follows it.
 		String prefix = JobMetadata.scheduledSincePrefix(state.job()) + fireTimes.declaration() + " ";
-		for (String name : state.lock().metadata().keySet()) {
+		JobMetadata.readSchedules(state.lock(), state.job()).forEach((name, since) -> {
 			if (name.startsWith(prefix) && !name.endsWith(fireTimes.toString())) {
 				try {
-					zones.add(ZoneId.of(name.substring(prefix.length())));
+					zones.put(ZoneId.of(name.substring(prefix.length())), since);
 				}
 				catch (DateTimeException ex) {
 					// The other instance has a later time zone database.
 				}
 			}
-		}
+		});
 		return zones;
 	}
 

@@ -120,12 +120,17 @@ class LostWriteTests {
 		assertThat(this.uninformed.run()).isPresent();
 	}
 
-	@Test
-	void newInstanceWaitsBrieflyAfterRestart() {
+	@ParameterizedTest
+	@CsvSource({ "true, 6000", "false, 750" })
+	void newInstanceWaitsAfterRestart(boolean fromSnapshot, long windowMillis) {
+		if (fromSnapshot) {
+			this.fleet.takeSnapshot();
+		}
 		this.fleet.crash();
 		TestInstance added = this.fleet.start(DAILY);
+		this.fleet.advance(Duration.ofMillis(windowMillis - 1));
 		assertThat(added.run()).isEmpty();
-		this.fleet.advance(Duration.ofMillis(750));
+		this.fleet.advance(Duration.ofMillis(1));
 		assertThat(added.run()).isPresent();
 	}
 

@@ -1,9 +1,13 @@
 package io.dlock.internal.job.execution;
 
+import java.time.Duration;
 import java.time.ZoneOffset;
+import java.util.Optional;
 
+import io.dlock.internal.job.history.ExecutionRecord.State;
 import io.dlock.internal.job.scheduling.JobTask;
 import io.dlock.internal.job.scheduling.TestTasks;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -44,6 +48,41 @@ class TimeZoneTests {
 		assertThat(runsAt(moved, 12)).isFalse();
 		assertThat(moved.poll().firstDueTime(moved.task())).as("not overdue").isEqualTo(this.fleet.time("PT36H"));
 		assertThat(runsAt(moved, 36)).isTrue();
+	}
+
+	/** Noon has passed in Tokyo at 03:00 UTC, and in the former zone at 12:00. */
+	@ParameterizedTest
+	@CsvSource({ "Asia/Tokyo, PT8H, PT3H", "Asia/Tokyo, PT12H9M, PT3H", "Etc/UTC, PT12H9M, PT12H", "Asia/Tokyo, PT13H," })
+	void newZoneTakesOverExecutionOfFormerZone(String zone, String deployment, @Nullable String expected) {
+		TestInstance former = start(AT_NOON, "UTC");
+		this.fleet.setTime(deployment);
+		TestInstance moved = start(AT_NOON, zone);
+		assertThat(moved.run()).isEqualTo(Optional.ofNullable(expected).map(this.fleet::time));
+		assertThat(moved.run()).isEmpty();
+		if (deployment.equals("PT8H")) {
+			assertThat(runsAt(former, 12)).isFalse();
+		}
+	}
+
+	@Test
+	void formerZoneDoesNotProlongCatchUpOnLaterDays() {
+		start(AT_NOON, "UTC");
+		assertThat(runsAt(start(AT_NOON, "Asia/Tokyo"), 3)).isTrue();
+		this.fleet.setTime("PT32H");
+		assertThat(start(AT_NOON, "Asia/Tokyo").run()).isEmpty();
+	}
+
+	@Test
+	void manualExecutionsDoNotDisplaceScheduledOne() {
+		TestInstance east = start(AT_NOON, "Asia/Tokyo");
+		assertThat(runsAt(east, 3)).isTrue();
+		for (int i = 0; i < 20; i++) {
+			this.fleet.advance(Duration.ofMinutes(1));
+			ExecutionClaim manual = east.claim("ann").orElseThrow();
+			manual.end(State.SUCCEEDED, "");
+			manual.lease().close();
+		}
+		assertThat(runsAt(start(AT_NOON, "UTC"), 12)).isFalse();
 	}
 
 	@Test

@@ -455,7 +455,7 @@ final class JobSimulation {
 
 		private JobHistory readAndRepair() {
 			Store store = JobSimulation.this.store;
-			this.window.onRead(store.epoch.runId(), store.time(), store.coverage.since(store.epoch, store.time()));
+			this.window.onRead(store.epoch, store.time(), store.coverage);
 			this.hasRead = true;
 			JobHistory history = store.history.reconcile(store.holder, this.id, this.cached);
 			this.cached = history;

@@ -44,7 +44,7 @@ class ListenerMethodsTests {
 
 	@ParameterizedTest
 	@ValueSource(classes = { Kafka.class, Repeated.class, Handler.class, Composed.class, ImplicitHandler.class,
-			Implementing.class, AfterCommit.class, Step.class })
+			Implementing.class, AfterCommit.class })
 	void startupFailsIfCallerWouldAcknowledgeSkippedCall(Class<?> listener) {
 		assertStartupFails(listener);
 	}
@@ -63,8 +63,8 @@ class ListenerMethodsTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(classes = { JobBesideHandler.class, JobBesideImplicitHandler.class })
-	void listenerClassCanHaveOtherJobs(Class<?> listener) {
+	@ValueSource(classes = { JobBesideHandler.class, JobBesideImplicitHandler.class, Step.class, Outbox.class })
+	void startupAcceptsJobThatOnlyResemblesListener(Class<?> listener) {
 		assertThatNoException().isThrownBy(() -> this.context.start(listener));
 	}
 
@@ -132,9 +132,24 @@ class ListenerMethodsTests {
 
 	}
 
+	interface OutboxMessageListener {
+
+		void handlePending();
+
+	}
+
+	static class Outbox implements OutboxMessageListener {
+
+		@Override
+		@SingletonJob
+		public void handlePending() {
+		}
+
+	}
+
 	interface Tasklet {
 
-		String execute();
+		String execute(String item);
 
 	}
 
@@ -206,7 +221,7 @@ class ListenerMethodsTests {
 
 		@Override
 		@SingletonJob
-		public String execute() {
+		public String execute(String item) {
 			return "done";
 		}
 
