@@ -5,8 +5,10 @@ import java.util.List;
 import java.util.Map;
 
 import io.dlock.LockHolder;
+import io.dlock.LockStoreUnavailableException;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.definition.JobDefinition;
+import io.dlock.internal.job.history.ExecutionRecord.State;
 import io.dlock.internal.store.Blocking;
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore.LockStatus;
@@ -56,6 +58,25 @@ public final class JobCancellation {
 		}
 		throw new IllegalStateException(
 				"Job '%s' kept changing while it was being cancelled. Try again".formatted(job.name()));
+	}
+
+	/**
+	 * Revokes the lock of a cancelled execution again, because the store may have lost
+	 * the revocation before it reached the holder. This normally has no effect, and ends
+	 * within a TTL, because a revoked lock cannot be renewed.
+	 */
+	static void restoreRevocation(InternalRegistry registry, JobHistory history, @Nullable LockHolder holder) {
+		ExecutionRecord latest = history.latest();
+		if (holder == null || latest == null || latest.state() != State.CANCELLING || !history.isLockedByLatest(holder)
+				|| GrantId.of(holder).isRetained()) {
+			return;
+		}
+		try {
+			registry.revoke(holder, null);
+		}
+		catch (LockStoreUnavailableException ex) {
+			// The next poll tries again.
+		}
 	}
 
 	/** Lets this instance restore a cancellation that the store loses before a poll. */

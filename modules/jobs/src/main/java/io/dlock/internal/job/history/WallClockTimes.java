@@ -13,8 +13,8 @@ import io.dlock.internal.job.scheduling.Schedule;
 /**
  * Keeps instances in different time zones from each running a daily job whose cron
  * expression has no zone. If the job has run for 02:00 in Berlin, an instance in London
- * skips its own 02:00 of that day. Conversely, an instance in Berlin that replaces one in London
- * between those two times runs that day's execution.
+ * skips its own 02:00 of that day. Conversely, an instance in Berlin that replaces one in
+ * London between those two times runs that day's execution.
  * <p>
  * An execution does not record its zone. However, each schedule is stored with the zone
  * of its instance, so the zone is the one in which the scheduled time is a fire time.
@@ -48,13 +48,15 @@ final class WallClockTimes {
 	 * @param earliest the time before which executions are left out, in the earlier zone
 	 */
 	static Instant takenOverSince(StoredJobState state, FireTimes fireTimes, Instant earliest) {
-		Instant zoneSince = Objects.requireNonNullElse(JobMetadata.readTimestamp(state.lock(), JobMetadata.zoneName(state.job(), fireTimes)), state.now());
+		Instant zoneSince = Objects.requireNonNullElse(
+				JobMetadata.readTimestamp(state.lock(), JobMetadata.zoneName(state.job(), fireTimes)), state.now());
 		Instant takenOver = Instant.MAX;
 		for (Map.Entry<ZoneId, Instant> zone : findOtherZones(state, fireTimes).entrySet()) {
 			Instant translated = fireTimes.translateFrom(zone.getKey(), earliest);
 			Instant since = translated.isAfter(zone.getValue()) ? translated : zone.getValue();
 			Instant first = fireTimes.after(since);
-			if (first != null && !first.isAfter(zoneSince) && fireTimes.firesOnlyAt(first) && since.isBefore(takenOver)) {
+			if (first != null && !first.isAfter(zoneSince) && fireTimes.firesOnlyAt(first)
+					&& since.isBefore(takenOver)) {
 				takenOver = since;
 			}
 		}

@@ -9,6 +9,7 @@ import io.dlock.internal.job.history.ExecutionRecord.State;
 import io.dlock.internal.job.history.JobCancellation;
 import io.dlock.internal.job.scheduling.Schedule;
 import io.dlock.internal.job.scheduling.TestTasks;
+import io.dlock.internal.store.LockStore.Metadata;
 import io.dlock.internal.store.StoreEpoch;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -132,6 +133,30 @@ class LostWriteTests {
 		assertThat(added.run()).isEmpty();
 		this.fleet.advance(Duration.ofMillis(1));
 		assertThat(added.run()).isPresent();
+	}
+
+	@Test
+	void instanceThatStartsDuringOutageWaitsForFullWindow() {
+		TestInstance added = this.fleet.create(DAILY);
+		added.unreachable = true;
+		assertThat(added.run()).isEmpty();
+		this.fleet.crash();
+		added.unreachable = false;
+		assertThat(added.run()).isEmpty();
+		this.fleet.advance(WINDOW.minusMillis(1));
+		assertThat(added.run()).isEmpty();
+		this.fleet.advance(Duration.ofMillis(1));
+		assertThat(added.run()).isPresent();
+	}
+
+	/** The history has the cancellation, but the lock has not been revoked. */
+	@Test
+	void restoredCancellationStopsRunningExecution() {
+		ExecutionClaim execution = this.uninformed.claim(null).orElseThrow();
+		Metadata cancellation = JobCancellation.createMetadata(this.informed.registry.describe("job"), "ann");
+		this.informed.registry.writeMetadata("job", cancellation).join();
+		this.informed.poll();
+		await().until(() -> !execution.lease().isValid());
 	}
 
 	@Test

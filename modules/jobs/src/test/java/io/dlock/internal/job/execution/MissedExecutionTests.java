@@ -62,7 +62,7 @@ class MissedExecutionTests {
 	@ParameterizedTest
 	@CsvSource({ "'', true", "former master, false", ", false" })
 	void durableStoreCatchesUpUnlessItFailedOverOrIsUnknown(@Nullable String datasetId, boolean runs) {
-		this.fleet.epoch = StoreEpoch.durable("first");
+		this.fleet.epoch = new StoreEpoch("first", "");
 		this.fleet.start(AT_TWO);
 		this.fleet.epoch = new StoreEpoch("second", datasetId);
 		assertThat(deployAt("PT2H1M").isPresent()).isEqualTo(runs);

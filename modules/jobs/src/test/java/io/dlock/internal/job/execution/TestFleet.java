@@ -62,12 +62,18 @@ final class TestFleet implements AfterEachCallback {
 
 	/** Starts an instance, which polls once. */
 	TestInstance start(Schedule schedule) {
+		TestInstance instance = create(schedule);
+		instance.poll(instance.task());
+		return instance;
+	}
+
+	/** Starts an instance that has not read the job yet. */
+	TestInstance create(Schedule schedule) {
 		TestInstance instance = new TestInstance("i" + this.instances.size(), this.store.forAnotherInstance(),
 				this.policy);
 		this.instances.add(instance);
 		instance.statusFilter = (status) -> status.withEpoch(this.epoch);
 		instance.schedule = schedule;
-		instance.poll(instance.task());
 		return instance;
 	}
 

@@ -61,6 +61,8 @@ final class TestInstance extends ForwardingStore {
 
 	volatile boolean disconnected;
 
+	volatile boolean unreachable;
+
 	/** If set, replaces the status that the store reports. */
 	volatile @Nullable LockStatus status;
 
@@ -148,6 +150,9 @@ final class TestInstance extends ForwardingStore {
 
 	@Override
 	public CompletionStage<LockStatus> describe(String key) {
+		if (this.unreachable) {
+			return CompletableFuture.failedFuture(new IOException("unreachable"));
+		}
 		LockStatus status = this.status;
 		return (status != null) ? CompletableFuture.completedFuture(status)
 				: super.describe(key).thenApply(this.statusFilter);

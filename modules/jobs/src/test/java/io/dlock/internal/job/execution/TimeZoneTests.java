@@ -52,7 +52,8 @@ class TimeZoneTests {
 
 	/** Noon has passed in Tokyo at 03:00 UTC, and in the former zone at 12:00. */
 	@ParameterizedTest
-	@CsvSource({ "Asia/Tokyo, PT8H, PT3H", "Asia/Tokyo, PT12H9M, PT3H", "Etc/UTC, PT12H9M, PT12H", "Asia/Tokyo, PT13H," })
+	@CsvSource({ "Asia/Tokyo, PT8H, PT3H", "Asia/Tokyo, PT12H9M, PT3H", "Etc/UTC, PT12H9M, PT12H",
+			"Asia/Tokyo, PT13H," })
 	void newZoneTakesOverExecutionOfFormerZone(String zone, String deployment, @Nullable String expected) {
 		TestInstance former = start(AT_NOON, "UTC");
 		this.fleet.setTime(deployment);

@@ -57,7 +57,7 @@ class ListenerMethodsTests {
 	}
 
 	private void assertStartupFails(Class<?> listener) {
-		assertThatException().isThrownBy(() -> this.context.start(listener))
+		assertThatException().isThrownBy(() -> start(listener))
 			.withStackTraceContaining("Use @WithLock")
 			.withStackTraceContaining("listener container only on the leader");
 	}
@@ -65,12 +65,12 @@ class ListenerMethodsTests {
 	@ParameterizedTest
 	@ValueSource(classes = { JobBesideHandler.class, JobBesideImplicitHandler.class, Step.class, Outbox.class })
 	void startupAcceptsJobThatOnlyResemblesListener(Class<?> listener) {
-		assertThatNoException().isThrownBy(() -> this.context.start(listener));
+		assertThatNoException().isThrownBy(() -> start(listener));
 	}
 
 	@Test
 	void startupWarnsAboutEachJobThatIsEventListener(CapturedOutput output) {
-		startListeners();
+		start(Listeners.class);
 		List<String> warned = Pattern.compile("Listeners\\.(\\w+) is a listener.*@WithLock")
 			.matcher(output)
 			.results()
@@ -81,7 +81,7 @@ class ListenerMethodsTests {
 
 	@Test
 	void skippedCallOfListenerIsLoggedAsWarning(CapturedOutput output) {
-		Listeners listeners = startListeners();
+		Listeners listeners = start(Listeners.class);
 		this.context.locks.holdElsewhere("orders");
 		listeners.event("event");
 		listeners.plain("argument");
@@ -90,11 +90,11 @@ class ListenerMethodsTests {
 			.contains("WARN", "'orders'");
 	}
 
-	private Listeners startListeners() {
-		this.context.beans
-			.addBeanFactoryPostProcessor((beans) -> beans.getBeanDefinition("listenerMethodsTests.Listeners")
-				.setAttribute(AutoProxyUtils.PRESERVE_TARGET_CLASS_ATTRIBUTE, true));
-		return this.context.start(Listeners.class);
+	private <T> T start(Class<T> type) {
+		this.context.beans.addBeanFactoryPostProcessor(
+				(beans) -> beans.getBeanDefinition("listenerMethodsTests." + type.getSimpleName())
+					.setAttribute(AutoProxyUtils.PRESERVE_TARGET_CLASS_ATTRIBUTE, true));
+		return this.context.start(type);
 	}
 
 	@Retention(RetentionPolicy.RUNTIME)
