@@ -50,6 +50,25 @@ class RenewalTests {
 		assertThat(lease.remaining()).isGreaterThan(before).isLessThanOrEqualTo(VALID);
 	}
 
+	@Test
+	void confirmationSendsRenewalOnlyAfterHeadStart() {
+		HeldLease lease = ((LeaseHandle) hold("a")).lease();
+		this.fixture.time.advance(Duration.ofMillis(200));
+		assertThat(lease.confirm()).isDone();
+		assertThat(this.fixture.store.isIdle()).isTrue();
+		this.fixture.time.advance(Duration.ofMillis(1));
+		CompletableFuture<Void> first = lease.confirm();
+		StubLockStore.Renew renewal = this.fixture.nextRenewal();
+		this.fixture.time.advance(Duration.ofMillis(201));
+		CompletableFuture<Void> second = lease.confirm();
+		assertThat(this.fixture.store.isIdle()).isTrue();
+		renewal.renewed();
+		assertThat(first).isDone();
+		assertThat(second).as("needs a later renewal").isNotDone();
+		this.fixture.nextRenewal().renewed();
+		assertThat(second).isDone();
+	}
+
 	/** The lock may have been force-released, or taken over after data loss. */
 	@Test
 	void lossWithLongTtlIsDetectedPromptly() {

@@ -4,6 +4,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -26,6 +27,7 @@ import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.application.TestApplication;
+import jakarta.persistence.EntityManagerFactory;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -42,6 +44,10 @@ import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.orm.jpa.JpaTransactionManager;
+import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
+import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
+import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
 import org.springframework.transaction.ConfigurableTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionExecution;
@@ -176,6 +182,32 @@ class CommitGateTests {
 		assertThat(balance()).isEqualTo(rejected ? 0 : 1);
 		assertThat(atCommit.get()).isNotNull().isNotEqualTo(before);
 		assertThat(first.sessionState()).isEqualTo(before);
+	}
+
+	/** In the second mode, Hibernate returns the connection during the commit. */
+	@ParameterizedTest
+	@CsvSource({ "DELAYED_ACQUISITION_AND_HOLD, true", "DELAYED_ACQUISITION_AND_RELEASE_AFTER_TRANSACTION, false" })
+	void connectionOfJpaReturnsToPoolUnchanged(String mode, boolean keepsConnection) {
+		LocalContainerEntityManagerFactoryBean factory = new LocalContainerEntityManagerFactoryBean();
+		factory.setDataSource(first.context.getBean(DataSource.class));
+		factory.setManagedTypes(PersistenceManagedTypes.of());
+		factory.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
+		factory.setJpaPropertyMap(Map.of("hibernate.connection.handling_mode", mode));
+		factory.afterPropertiesSet();
+		try (EntityManagerFactory entityManagers = factory.getObject()) {
+			JpaTransactionManager manager = new JpaTransactionManager(entityManagers);
+			first.context.getBean(SpringTransactionBinding.class).register(manager);
+			manager.addListener(first);
+			String before = first.sessionState();
+			AtomicReference<String> atCommit = new AtomicReference<>();
+			first.atNextCommit(() -> atCommit.set(first.sessionState()));
+			first.lock()
+				.run(() -> new TransactionTemplate(manager)
+					.executeWithoutResult((status) -> first.jdbc.update("UPDATE account SET balance = 1")));
+			assertThat(balance()).isOne();
+			assertThat(!atCommit.get().equals(before)).as("gated").isEqualTo(this.postgres || keepsConnection);
+			assertThat(first.sessionState()).isEqualTo(before);
+		}
 	}
 
 	@ParameterizedTest

@@ -223,6 +223,7 @@ class UnfencedCommitWarningTests {
 		start(this.main, store);
 		commit(transaction(new JdbcTransactionManager(this.other)));
 		assertThat(warnings()).isEmpty();
+		assertThat(this.output).doesNotContain("A delayed commit");
 	}
 
 	@Test
