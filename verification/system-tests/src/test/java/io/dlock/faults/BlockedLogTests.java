@@ -59,7 +59,7 @@ class BlockedLogTests {
 		set.sentinels().get(2).kill();
 		awaitTwoRenewals(lease);
 
-		assertValidAndLogged(lease, "INFO Following the Sentinel failover", "WARN Sentinel ", "WARN No replica");
+		assertValidAndLogged(lease, "INFO Following the Sentinel failover", "WARN Sentinel ", "WARN A replica");
 	}
 
 	@Test

@@ -52,9 +52,10 @@ interface ReplicatedMaster {
 	OptionalLong unrivaledUntil();
 
 	/**
-	 * Returns whether the witnesses must name this master while no replica is in sync.
+	 * Returns whether the witnesses must keep naming this master while the given number
+	 * of replicas is in sync.
 	 */
-	boolean needsWitnessesWithoutReplicas();
+	boolean needsWitnesses(int inSync);
 
 	/** Explains to the user why the witnesses may not have confirmed a write. */
 	String describeMissingWitnesses();

@@ -35,6 +35,10 @@ final class UnconfirmedWrites {
 		return this.writes.isEmpty();
 	}
 
+	synchronized boolean hasAnySince(long time) {
+		return !this.writes.isEmpty() && this.writes.getLast().completedAt() - time >= 0;
+	}
+
 	void confirmBefore(long time) {
 		removeBefore(time).forEach((write) -> write.result().complete(new RenewResult.Renewed()));
 	}

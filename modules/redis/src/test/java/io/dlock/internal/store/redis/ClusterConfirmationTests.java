@@ -2,6 +2,7 @@ package io.dlock.internal.store.redis;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.IntStream;
 
 import io.dlock.internal.store.AcquireResult;
@@ -85,8 +86,7 @@ class ClusterConfirmationTests {
 		RenewRequest renewal = connectAndAcquire();
 		assertThat(this.replica.cli("DBSIZE")).as("the lock and its fence").isEqualTo("2");
 		this.replica.pause();
-		assertThat(this.client.renew(renewal)).isInstanceOf(RenewResult.Renewed.class).isNotEqualTo(FULLY_RENEWED);
-		acquire(1);
+		await().ignoreExceptions().untilAsserted(() -> acquire(1));
 		assertThat(this.client.renew(renewal)).isEqualTo(FULLY_RENEWED);
 		this.replica.resume();
 		await().until(() -> output.getOut().contains("is confirming locks again"));
@@ -132,8 +132,9 @@ class ClusterConfirmationTests {
 	private RenewRequest connectAndAcquire() {
 		this.client = StoreClient.start("a", new RedisLockStore(this.factory,
 				RedisStoreFixture.settings().subscriptionTestInterval(Duration.ofSeconds(10)).build()));
-		RenewRequest renewal = this.client.renewal(this.keys.get(0), 1, acquire(0), TTL);
-		await().until(() -> this.client.renew(renewal).equals(FULLY_RENEWED));
+		AcquireResult.Granted granted = await().ignoreExceptions().until(() -> acquire(0), Objects::nonNull);
+		RenewRequest renewal = this.client.renewal(this.keys.get(0), 1, granted, TTL);
+		await().ignoreExceptions().until(() -> this.client.renew(renewal).equals(FULLY_RENEWED));
 		return renewal;
 	}
 
