@@ -15,11 +15,6 @@ import org.jspecify.annotations.Nullable;
 public record StoreEpoch(String runId, @Nullable String datasetId) {
 
 	/** The epoch of a store that never loses writes. */
-	public static final StoreEpoch PERMANENT = durable("");
-
-	/** Returns the epoch of a server that keeps its data across restarts. */
-	public static StoreEpoch durable(String runId) {
-		return new StoreEpoch(runId, "");
-	}
+	public static final StoreEpoch PERMANENT = new StoreEpoch("", "");
 
 }

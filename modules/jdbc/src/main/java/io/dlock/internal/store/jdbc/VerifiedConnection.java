@@ -4,6 +4,7 @@ import java.sql.SQLException;
 
 import io.dlock.internal.fence.JdbcFence;
 import io.dlock.internal.sql.TableValidator;
+import io.dlock.internal.store.StoreEpoch;
 
 /**
  * A connection to a writable server on which the tables exist, are accessible and have a
@@ -11,23 +12,23 @@ import io.dlock.internal.sql.TableValidator;
  *
  * @param table the lock table, which owns the connection
  * @param tables where the tables are
- * @param server identifies the server process
+ * @param epoch identifies the server process and its data
  * @param address the user and URL, as the {@link JdbcFence} compares them
  */
-record VerifiedConnection(LockTable table, SchemaVerifier.Tables tables, String server, String address) {
+record VerifiedConnection(LockTable table, SchemaVerifier.Tables tables, StoreEpoch epoch, String address) {
 
 	/** Verifies a new connection, and creates missing tables if the settings allow it. */
 	static VerifiedConnection verify(JdbcStoreSettings settings, LockTable table, TableValidator validator)
 			throws SQLException {
 		SchemaVerifier.Tables tables = new SchemaVerifier(settings, table, validator).verify();
-		String server = table.serverIdentity();
+		StoreEpoch epoch = new StoreEpoch(table.serverIdentity(), table.datasetIdentity());
 		// A query for a missing table or for diagnostics may have failed.
 		table.pollDenied();
-		return new VerifiedConnection(table, tables, server, JdbcFence.address(table.connection()));
+		return new VerifiedConnection(table, tables, epoch, JdbcFence.address(table.connection()));
 	}
 
 	boolean hasSameTableAs(VerifiedConnection other) {
-		return this.server.equals(other.server) && this.tables.locks().equals(other.tables.locks());
+		return this.epoch.runId().equals(other.epoch.runId()) && this.tables.locks().equals(other.tables.locks());
 	}
 
 }
