@@ -573,7 +573,10 @@ final class JobSimulation {
 				}
 				JobSimulation.this.lastStart = now;
 				JobSimulation.this.starts.computeIfAbsent(time(execution), (added) -> new ArrayList<>()).add(now);
-				if (!isNew(execution) && !JobSimulation.this.policy.hasRetries()) {
+				// The instance may have seen a claim whose response was lost, and which
+				// therefore never ran.
+				boolean hasRun = JobSimulation.this.starts.get(time(execution)).size() > 1;
+				if (!isNew(execution) && hasRun && !JobSimulation.this.policy.hasRetries()) {
 					JobSimulation.this.violations.add(this.id + " reruns a time that it has seen: " + time(execution));
 				}
 			}
