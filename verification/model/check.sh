@@ -176,7 +176,7 @@ breaks  later-poll 12
 breaks  same-master 12
 fails   two-steps 12
 fails   lagging-sentinels 12
-holds   partition-handover "-DEND=3 -DGRANTS=3"
+holds   partition-handover "-DEND=4 -DGRANTS=3"
 reaches handover
 breaks  confirmed-handover 12
 holds   partition-two-sentinels "-DSENTINELS=2 -DEND=3 -DGRANTS=2"
