@@ -6,12 +6,10 @@ import java.sql.Blob;
 import java.sql.Clob;
 import java.time.Duration;
 import java.time.temporal.ChronoField;
-import java.time.temporal.ChronoUnit;
 import java.time.temporal.Temporal;
 import java.util.Arrays;
 import java.util.Date;
 import java.util.Objects;
-import java.util.function.BiPredicate;
 import java.util.stream.IntStream;
 
 import org.hibernate.engine.spi.SessionImplementor;
@@ -24,72 +22,64 @@ import org.jspecify.annotations.Nullable;
  */
 final class AttributeValues {
 
+	/** The coarsest precision of a timestamp column. */
+	private static final Duration SECOND = Duration.ofSeconds(1);
+
 	private final SessionImplementor session;
+
+	private final ValueContent content;
 
 	AttributeValues(SessionImplementor session) {
 		this.session = session;
+		this.content = new ValueContent(session.getFactory());
 	}
 
 	/** Collections and values that have not been read count as equal. */
 	boolean isEqual(Type type, @Nullable Object first, @Nullable Object second) {
-		return matches(type, first, second, AttributeValues::isSameMicrosecond);
+		return matches(type, first, second, Tolerance.NONE);
 	}
 
-	/**
-	 * Like {@link #isEqual}, but allows for a column that has rounded the value that this
-	 * session wrote.
-	 */
-	boolean mayBeStoredAs(Type type, @Nullable Object loaded, @Nullable Object stored) {
-		return matches(type, loaded, stored, AttributeValues::isRoundedTo);
-	}
-
-	private boolean matches(Type type, @Nullable Object first, @Nullable Object second,
-			BiPredicate<Object, Object> tolerance) {
-		if (first == second || type.isCollectionType() || isUnread(first) || isUnread(second)) {
+	/** Like {@link #isEqual}, for a value that the database may have adjusted. */
+	boolean matches(Type type, @Nullable Object value, @Nullable Object stored, Tolerance tolerance) {
+		if (value == stored || type.isCollectionType() || isUnread(value) || isUnread(stored)) {
 			return true;
 		}
 		if (isEmbedded(type)) {
-			Object[] firstParts = parts(type, first);
-			Object[] secondParts = parts(type, second);
-			return IntStream.range(0, firstParts.length)
-				.allMatch((i) -> matches(partType(type, i), firstParts[i], secondParts[i], tolerance));
+			Object[] parts = parts(type, value);
+			Object[] storedParts = parts(type, stored);
+			return IntStream.range(0, parts.length)
+				.allMatch((i) -> matches(partType(type, i), parts[i], storedParts[i], tolerance));
 		}
-		if (first == null || second == null) {
+		if (tolerance == Tolerance.NORMALIZATION && !type.isAssociationType() && mayBeNormalized(value)) {
+			return true;
+		}
+		if (value == null || stored == null) {
 			return false;
 		}
-		return (!type.isAssociationType() && type.isEqual(first, second, this.session.getFactory()))
-				|| tolerance.test(first, second) || Objects.deepEquals(content(type, first), content(type, second));
+		return (!type.isAssociationType() && type.isEqual(value, stored, this.session.getFactory()))
+				|| (tolerance != Tolerance.NONE && isRoundedTo(value, stored))
+				|| Objects.equals(content(value), content(stored));
 	}
 
-	/** No database stores the nanoseconds of the JDK's clock. */
-	private static boolean isSameMicrosecond(Object first, Object second) {
-		return first instanceof Temporal time && time.isSupported(ChronoField.NANO_OF_SECOND)
-				&& second instanceof Temporal other
-				&& Duration.between(time, other).abs().compareTo(ChronoUnit.MICROS.getDuration()) < 0;
+	/**
+	 * A column can pad or reformat text, for example, and replace null with a default.
+	 */
+	private static boolean mayBeNormalized(@Nullable Object value) {
+		return !(value instanceof Integer || value instanceof Long || value instanceof BigDecimal
+				|| value instanceof Boolean || value instanceof Enum<?>);
 	}
 
-	@SuppressWarnings("JavaUtilDate") // The application chooses the types of its
-										// attributes.
+	@SuppressWarnings("JavaUtilDate") // The application chooses its types.
 	private static boolean isRoundedTo(Object value, Object stored) {
 		if (value instanceof BigDecimal number && stored instanceof BigDecimal storedNumber) {
 			return number.setScale(storedNumber.scale(), RoundingMode.HALF_UP).compareTo(storedNumber) == 0;
 		}
 		if (value instanceof Date date && stored instanceof Date storedDate) {
-			return isRounding(Duration.ofMillis(date.getTime() - storedDate.getTime()),
-					Math.floorMod(storedDate.getTime(), 1000) * 1_000_000L);
+			return Math.abs(date.getTime() - storedDate.getTime()) < SECOND.toMillis();
 		}
 		return value instanceof Temporal time && stored instanceof Temporal storedTime
-				&& storedTime.isSupported(ChronoField.NANO_OF_SECOND)
-				&& isRounding(Duration.between(storedTime, time), storedTime.get(ChronoField.NANO_OF_SECOND));
-	}
-
-	/** A stored fraction of 0.120 s, for example, explains a difference below 10 ms. */
-	private static boolean isRounding(Duration difference, long storedNanos) {
-		long precision = Duration.ofSeconds(1).toNanos();
-		while (storedNanos % precision != 0) {
-			precision /= 10;
-		}
-		return difference.abs().compareTo(Duration.ofNanos(precision)) < 0;
+				&& time.isSupported(ChronoField.NANO_OF_SECOND)
+				&& Duration.between(storedTime, time).abs().compareTo(SECOND) < 0;
 	}
 
 	private static boolean isUnread(@Nullable Object value) {
@@ -103,16 +93,17 @@ final class AttributeValues {
 		if (value == null || type.isCollectionType() || isUnread(value)) {
 			return null;
 		}
-		if (type.isAssociationType()) {
-			return id(value);
-		}
 		if (isEmbedded(type)) {
 			Object[] parts = parts(type, value);
 			Object[] contents = new Object[parts.length];
 			Arrays.setAll(contents, (i) -> content(partType(type, i), parts[i]));
 			return Arrays.asList(contents);
 		}
-		return type.disassemble(value, this.session, null);
+		return content(value);
+	}
+
+	@Nullable Object content(@Nullable Object value) {
+		return this.content.of(value);
 	}
 
 	Object id(Object entity) {
@@ -134,6 +125,13 @@ final class AttributeValues {
 	Object[] parts(Type embedded, @Nullable Object value) {
 		CompositeType type = (CompositeType) embedded;
 		return (value != null) ? type.getPropertyValues(value, this.session) : new Object[type.getSubtypes().length];
+	}
+
+	/** How the database may have changed a value that this session has written. */
+	enum Tolerance {
+
+		NONE, ROUNDING, NORMALIZATION
+
 	}
 
 }

@@ -1,23 +1,19 @@
 package io.dlock.internal.hibernate;
 
 import java.util.Arrays;
-import java.util.List;
 import java.util.stream.IntStream;
 
-import org.hibernate.CacheMode;
+import io.dlock.internal.hibernate.AttributeValues.Tolerance;
 import org.hibernate.Hibernate;
-import org.hibernate.collection.spi.PersistentCollection;
-import org.hibernate.engine.spi.CollectionEntry;
-import org.hibernate.engine.spi.CollectionKey;
-import org.hibernate.engine.spi.PersistenceContext;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.event.spi.EventType;
 import org.hibernate.event.spi.PostLoadEvent;
 import org.hibernate.event.spi.PostLoadEventListener;
-import org.hibernate.type.CollectionType;
 import org.hibernate.type.CompositeType;
 import org.hibernate.type.Type;
 import org.jspecify.annotations.Nullable;
+
+import org.springframework.util.ReflectionUtils;
 
 /**
  * Merges a row into its entity, as if the entity were loaded now and its pending changes
@@ -38,46 +34,27 @@ final class EntityMerger {
 		this.replaced = replaced;
 	}
 
+	/** Returns the attributes, other than collections, that differ from a row. */
+	int[] findChanges(LoadedEntity entity, Object[] row) {
+		Object[] loaded = entity.loadedState();
+		return entity.attributes()
+			.filter((i) -> !entity.isVersion(i) && !this.values.isEqual(entity.type(i), loaded[i], row[i]))
+			.toArray();
+	}
+
 	/**
-	 * Merges a row.
+	 * Merges the given attributes of a row.
 	 * @return whether the entity is up to date, which it is not if a pending change
 	 * overwrites a change to the row
 	 */
-	boolean merge(LoadedEntity entity, Row row) {
+	boolean merge(LoadedEntity entity, int[] changes, Object[] row) {
 		Object[] loaded = entity.loadedState();
 		Object[] current = entity.values();
-		int[] changed = entity.attributes().filter((i) -> hasChanged(entity, i, loaded[i], row)).toArray();
-		if (changed.length == 0) {
-			return true;
+		boolean complete = true;
+		for (int i : changes) {
+			complete &= !entity.lacksSnapshot(i) && mergeValue(entity, i, current[i], loaded, row[i]);
 		}
-		if (!canMerge(entity)) {
-			return false;
-		}
-		// The second-level cache may be as stale as the session.
-		CacheMode cacheMode = this.session.getCacheMode();
-		this.session.setCacheMode(CacheMode.IGNORE);
-		try {
-			boolean complete = true;
-			for (int i : changed) {
-				complete &= entity.type(i).isCollectionType() ? mergeCollection(entity, i, current[i], loaded)
-						: mergeValue(entity, i, current[i], loaded, row.values[i]);
-			}
-			invokePostLoad(entity);
-			return complete;
-		}
-		finally {
-			this.session.setCacheMode(cacheMode);
-		}
-	}
-
-	private boolean hasChanged(LoadedEntity entity, int attribute, Object loaded, Row row) {
-		List<Row.Element> elements = row.collections.get(attribute);
-		if (elements != null && loaded instanceof PersistentCollection<?> collection) {
-			return CollectionElements.isStale(this.session, this.values, (CollectionType) entity.type(attribute),
-					collection, elements);
-		}
-		return !entity.isVersion(attribute)
-				&& !this.values.isEqual(entity.type(attribute), loaded, row.values[attribute]);
+		return complete;
 	}
 
 	/**
@@ -93,7 +70,7 @@ final class EntityMerger {
 	private boolean mergeValue(LoadedEntity entity, int attribute, Object current, Object[] loaded, Object stored) {
 		Type type = entity.type(attribute);
 		Object merged = mergeValue(type, current, loaded[attribute], stored);
-		boolean complete = !conflicts(type, current, loaded[attribute], stored);
+		boolean complete = !conflicts(type, current, loaded[attribute], stored, Tolerance.ROUNDING);
 		loaded[attribute] = this.values.copy(type, mergeValue(type, loaded[attribute], loaded[attribute], stored));
 		if (merged != current) {
 			entity.persister.setValue(entity.instance, attribute, merged);
@@ -114,7 +91,13 @@ final class EntityMerger {
 			Arrays.setAll(parts,
 					(i) -> mergeValue(AttributeValues.partType(type, i), parts[i], loadedParts[i], storedParts[i]));
 			// A copy, because the application may share the value between entities.
-			return ((CompositeType) type).replacePropertyValues(this.values.copy(type, stored), parts, this.session);
+			Object copy = this.values.copy(type, stored);
+			if (current != null && copy != stored && copy.getClass() == current.getClass()) {
+				ReflectionUtils.shallowCopyFieldState(current, copy); // Includes
+																		// transient
+																		// fields.
+			}
+			return ((CompositeType) type).replacePropertyValues(copy, parts, this.session);
 		}
 		if (!this.values.isEqual(type, current, loaded)) {
 			return current;
@@ -127,8 +110,9 @@ final class EntityMerger {
 	}
 
 	/** Returns whether the application and the database have changed the same value. */
-	boolean conflicts(Type type, @Nullable Object current, @Nullable Object loaded, @Nullable Object stored) {
-		if (this.values.isEqual(type, current, loaded) || this.values.mayBeStoredAs(type, loaded, stored)) {
+	boolean conflicts(Type type, @Nullable Object current, @Nullable Object loaded, @Nullable Object stored,
+			Tolerance tolerance) {
+		if (this.values.isEqual(type, current, loaded) || this.values.matches(type, loaded, stored, tolerance)) {
 			return false;
 		}
 		if (!isMergedByParts(type, current, loaded, stored)) {
@@ -138,7 +122,8 @@ final class EntityMerger {
 		Object[] loadedParts = this.values.parts(type, loaded);
 		Object[] storedParts = this.values.parts(type, stored);
 		return IntStream.range(0, parts.length)
-			.anyMatch((i) -> conflicts(AttributeValues.partType(type, i), parts[i], loadedParts[i], storedParts[i]));
+			.anyMatch((i) -> conflicts(AttributeValues.partType(type, i), parts[i], loadedParts[i], storedParts[i],
+					tolerance));
 	}
 
 	private static boolean isMergedByParts(Type type, @Nullable Object current, @Nullable Object loaded,
@@ -146,29 +131,8 @@ final class EntityMerger {
 		return AttributeValues.isEmbedded(type) && stored != null && (current == null) == (loaded == null);
 	}
 
-	/** Replaces a collection, because a caller may be iterating over it. */
-	private boolean mergeCollection(LoadedEntity owner, int attribute, Object current, Object[] loaded) {
-		PersistentCollection<?> stale = (PersistentCollection<?>) loaded[attribute];
-		PersistenceContext context = this.session.getPersistenceContext();
-		CollectionEntry entry = context.getCollectionEntry(stale);
-		if (current != stale || stale.isDirty()
-				|| (stale.getStoredSnapshot() != null && !stale.equalsSnapshot(entry.getLoadedPersister()))) {
-			return false;
-		}
-		stale.unsetSession(this.session);
-		context.removeCollectionEntry(stale);
-		context.removeCollectionByKey(new CollectionKey(entry.getLoadedPersister(), entry.getLoadedKey()));
-		Object replacement = ((CollectionType) owner.type(attribute)).getCollection(entry.getLoadedKey(), this.session,
-				owner.instance, null);
-		loaded[attribute] = replacement;
-		owner.persister.setValue(owner.instance, attribute, replacement);
-		this.replaced.addCollection(owner, stale, replacement);
-		Hibernate.initialize(replacement);
-		return true;
-	}
-
 	/** A callback expects the stored values, which it may decrypt, for example. */
-	private void invokePostLoad(LoadedEntity entity) {
+	void invokePostLoad(LoadedEntity entity) {
 		Object[] loaded = entity.loadedState();
 		Object[] current = entity.values();
 		int[] pending = entity.attributes()

@@ -9,6 +9,7 @@ import org.hibernate.bytecode.enhance.spi.LazyPropertyInitializer;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.Status;
 import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.type.BasicType;
 import org.hibernate.type.Type;
 
 /**
@@ -29,11 +30,16 @@ final class LoadedEntity {
 		this.persister = entry.getPersister();
 	}
 
-	/** A row that the transaction has inserted, updated or locked cannot change. */
-	boolean canBeStale() {
-		return this.entry.isExistsInDatabase() && !this.entry.getLockMode().greaterThan(LockMode.READ)
+	/** Returns whether the entity has a row, and has been read from or written to it. */
+	boolean isStored() {
+		return this.entry.isExistsInDatabase()
 				&& (isWritable() || isRemoved() || this.entry.getStatus() == Status.READ_ONLY)
 				&& Hibernate.isInitialized(this.instance);
+	}
+
+	/** A row that the transaction has inserted, updated or locked cannot change. */
+	boolean hasUnlockedRow() {
+		return !this.entry.getLockMode().greaterThan(LockMode.READ);
 	}
 
 	boolean isWritable() {
@@ -54,6 +60,16 @@ final class LoadedEntity {
 		return (state != null) ? state : values();
 	}
 
+	/**
+	 * Returns whether Hibernate shares a mutable value with the loaded state, as it does
+	 * for some JSON classes. A pending change then looks like a change to the row.
+	 */
+	boolean lacksSnapshot(int attribute) {
+		Object loaded = loadedState()[attribute];
+		return isWritable() && type(attribute) instanceof BasicType<?> && type(attribute).isMutable() && loaded != null
+				&& loaded == this.persister.getValue(this.instance, attribute);
+	}
+
 	Type type(int attribute) {
 		return this.persister.getPropertyTypes()[attribute];
 	}
@@ -67,9 +83,13 @@ final class LoadedEntity {
 				&& this.persister.getVersionMapping().getVersionAttribute().getStateArrayPosition() == attribute;
 	}
 
-	/** Omits the attributes that Hibernate adds for a unidirectional association. */
+	/**
+	 * Omits the attributes that Hibernate adds for an ID class or a unidirectional
+	 * association.
+	 */
 	IntStream attributes() {
-		return IntStream.range(0, this.persister.getPropertyNames().length).filter((i) -> !name(i).endsWith("Backref"));
+		return IntStream.range(0, this.persister.getPropertyNames().length)
+			.filter((i) -> !name(i).equals("_identifierMapper") && !name(i).endsWith("Backref"));
 	}
 
 	boolean anyUpdatable(IntPredicate condition) {

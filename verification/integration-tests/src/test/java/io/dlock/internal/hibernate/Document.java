@@ -7,7 +7,7 @@ import java.util.Set;
  */
 interface Document {
 
-	void view();
+	int view();
 
 	String body();
 

@@ -35,8 +35,8 @@ class EnhancedDocument implements Document {
 	private Set<String> labels = new HashSet<>();
 
 	@Override
-	public void view() {
-		this.views++;
+	public int view() {
+		return ++this.views;
 	}
 
 	@Override

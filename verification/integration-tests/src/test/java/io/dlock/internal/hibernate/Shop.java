@@ -38,9 +38,13 @@ import org.hibernate.annotations.Cache;
 import org.hibernate.annotations.CacheConcurrencyStrategy;
 import org.hibernate.annotations.DynamicUpdate;
 import org.hibernate.annotations.Immutable;
+import org.hibernate.annotations.JdbcTypeCode;
 import org.hibernate.annotations.OptimisticLockType;
 import org.hibernate.annotations.OptimisticLocking;
+import org.hibernate.annotations.SQLRestriction;
+import org.hibernate.annotations.Subselect;
 import org.hibernate.annotations.TenantId;
+import org.hibernate.type.SqlTypes;
 
 /**
  * The entities of {@link LoadedEntityTests}.
@@ -214,6 +218,95 @@ final class Shop {
 		@CollectionTable(name = "feature", joinColumns = @JoinColumn(name = "plan"))
 		@Cache(usage = CacheConcurrencyStrategy.NONSTRICT_READ_WRITE)
 		Set<String> features = new HashSet<>();
+
+	}
+
+	/** Is soft-deleted, and has mappings that resist comparison. */
+	@Entity(name = "cart")
+	@SQLRestriction("archived = false")
+	static class Cart {
+
+		@Id
+		int id;
+
+		boolean archived;
+
+		int total;
+
+		@JdbcTypeCode(SqlTypes.JSON)
+		Payload payload = new Payload();
+
+		@Embedded
+		Delivery delivery = new Delivery();
+
+		@ElementCollection
+		@CollectionTable(name = "entry", joinColumns = @JoinColumn(name = "cart"))
+		List<Entry> entries = new ArrayList<>();
+
+		@OneToMany(cascade = CascadeType.ALL, orphanRemoval = true)
+		@JoinColumn(name = "cart")
+		Set<Coupon> coupons = new HashSet<>();
+
+	}
+
+	static class Payload {
+
+		public int visits;
+
+	}
+
+	@Embeddable
+	static class Delivery {
+
+		String city = "Bern";
+
+		@Transient
+		String hint;
+
+		@ElementCollection
+		@CollectionTable(name = "stop", joinColumns = @JoinColumn(name = "cart"))
+		Set<String> stops = new HashSet<>();
+
+	}
+
+	@Embeddable
+	static class Entry {
+
+		@Column(precision = 10, scale = 2)
+		BigDecimal price = BigDecimal.TEN;
+
+		String state = "new";
+
+	}
+
+	/** Its hash code depends on a mutable attribute, as with Lombok's {@code @Data}. */
+	@Entity(name = "coupon")
+	static class Coupon {
+
+		@Id
+		int id;
+
+		int uses;
+
+		@Override
+		public boolean equals(Object other) {
+			return other instanceof Coupon coupon && coupon.id == this.id && coupon.uses == this.uses;
+		}
+
+		@Override
+		public int hashCode() {
+			return this.id + this.uses;
+		}
+
+	}
+
+	/** Receives the result of a native query, and has no table. */
+	@Entity(name = "report")
+	@Subselect("SELECT * FROM missing")
+	static class Report {
+
+		@Id
+		int id;
 
 	}
 

@@ -84,7 +84,8 @@ class ShopApplication {
 						"hibernate.cache.region.factory_class", new MapRegionFactory()),
 				ENHANCED, Shop.Wallet.class.getName(), Shop.Customer.class.getName(), Shop.Company.class.getName(),
 				Shop.Item.class.getName(), Shop.Stock.class.getName(), Shop.Price.class.getName(),
-				Shop.Plan.class.getName());
+				Shop.Plan.class.getName(), Shop.Cart.class.getName(), Shop.Coupon.class.getName(),
+				Shop.Report.class.getName());
 	}
 
 	@Bean
