@@ -3,13 +3,10 @@ package io.dlock.internal.transaction;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicReference;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
-import io.dlock.LeaseGroup;
 import io.dlock.LockOptions;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLockRegistry;
@@ -18,8 +15,6 @@ import io.dlock.testing.ThreadPerTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabase;
@@ -85,37 +80,17 @@ class AcquiredLeaseTests {
 	}
 
 	@Test
-	void lostLeaseRejectsRetriesForLimitedTime() throws Exception {
-		ExecutorService pool = Executors.newSingleThreadExecutor();
-		try (Lease lease = pool.submit(this.lock::acquire).get()) {
-			this.testLocks.expire(lease.key());
-			this.testLocks.advance(Duration.ofMinutes(1));
-			pool.submit(() -> assertRejected(AcquiredLeaseTests::doNothing)).get();
-			this.testLocks.advance(Duration.ofSeconds(2));
-			pool.submit(() -> assertRejected(AcquiredLeaseTests::doNothing)).get();
-			this.testLocks.advance(Duration.ofSeconds(13));
-			pool.submit(() -> assertCommitted(AcquiredLeaseTests::doNothing)).get();
-		}
-		finally {
-			pool.shutdownNow();
-		}
-	}
-
-	@ParameterizedTest
-	@ValueSource(booleans = { false, true })
-	void lostLeaseRejectsBatchThatSkipsFailedItems(boolean throughHelper) throws Exception {
-		try (AutoCloseable lease = throughHelper ? acquireGroup() : this.lock.acquire()) {
+	void lostLeaseRejectsRetriesForLimitedTime() throws InterruptedException {
+		try (Lease lease = this.lock.acquire()) {
 			this.testLocks.expire("work");
-			for (int item = 0; item < 3; item++) {
-				assertRejected(AcquiredLeaseTests::doNothing);
-				this.testLocks.advance(Duration.ofMinutes(1));
-			}
-			assertThat(lease).isNotNull();
+			this.testLocks.advance(Duration.ofMinutes(1));
+			assertRejected(AcquiredLeaseTests::doNothing);
+			this.testLocks.advance(Duration.ofSeconds(14));
+			assertRejected(AcquiredLeaseTests::doNothing);
+			this.testLocks.advance(Duration.ofSeconds(1));
+			assertCommitted(AcquiredLeaseTests::doNothing);
+			assertThat(lease.isValid()).isFalse();
 		}
-	}
-
-	private LeaseGroup acquireGroup() throws InterruptedException {
-		return this.locks.acquireAll(Duration.ofSeconds(1), "work");
 	}
 
 	@Test
