@@ -413,7 +413,7 @@ public abstract class LockStoreContract {
 	@Test
 	void describeReturnsHolderWaitersAndTime() {
 		LockStatus free = this.one.describe("free");
-		assertThat(free).isEqualTo(new LockStatus(null, List.of(), Map.of(), free.time()));
+		assertThat(free).isEqualTo(new LockStatus(null, List.of(), Map.of(), free.time()).withEpoch(free.epoch()));
 		assertThat(free.time()).isCloseTo(Instant.now(), within(1, ChronoUnit.MINUTES));
 		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG_TTL);
 		this.three.queue(KEY, 1, LONG_TTL);

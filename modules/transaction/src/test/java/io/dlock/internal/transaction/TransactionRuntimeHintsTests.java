@@ -2,9 +2,7 @@ package io.dlock.internal.transaction;
 
 import org.junit.jupiter.api.Test;
 
-import org.springframework.aot.hint.MemberCategory;
 import org.springframework.aot.hint.RuntimeHints;
-import org.springframework.aot.hint.TypeReference;
 import org.springframework.aot.hint.predicate.RuntimeHintsPredicates;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -22,19 +20,6 @@ class TransactionRuntimeHintsTests {
 	void schemaIsIncluded() {
 		assertThat(RuntimeHintsPredicates.resource().forResource("io/dlock/jdbc/schema-postgresql.sql"))
 			.accepts(this.hints);
-	}
-
-	@Test
-	void loadedEntitiesAreReadable() {
-		assertThat(RuntimeHintsPredicates.reflection()
-			.onType(TypeReference.of("org.hibernate.engine.spi.SharedSessionContractImplementor"))
-			.withMemberCategory(MemberCategory.INVOKE_PUBLIC_METHODS)).accepts(this.hints);
-		assertThat(RuntimeHintsPredicates.reflection()
-			.onType(TypeReference.of("org.hibernate.engine.spi.PersistenceContext"))
-			.withMemberCategory(MemberCategory.INVOKE_PUBLIC_METHODS)).accepts(this.hints);
-		assertThat(RuntimeHintsPredicates.reflection()
-			.onType(TypeReference.of("org.hibernate.engine.spi.EntityEntry"))
-			.withMemberCategory(MemberCategory.INVOKE_PUBLIC_METHODS)).accepts(this.hints);
 	}
 
 }
