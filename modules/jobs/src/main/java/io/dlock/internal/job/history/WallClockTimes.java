@@ -45,7 +45,7 @@ final class WallClockTimes {
 	/**
 	 * Returns from when a new zone takes over the fire times of an earlier one, or
 	 * {@link Instant#MAX} if there is nothing to take over.
-	 * @param earliest the time before which executions are left out, in the earlier zone
+	 * @param earliest the time before which executions are skipped, in the earlier zone
 	 */
 	static Instant takenOverSince(StoredJobState state, FireTimes fireTimes, Instant earliest) {
 		Instant zoneSince = Objects.requireNonNullElse(

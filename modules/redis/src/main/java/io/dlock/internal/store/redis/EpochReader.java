@@ -27,7 +27,7 @@ final class EpochReader {
 		this.connections = connections;
 	}
 
-	/** Returns the epoch of a master. A read that has failed is repeated. */
+	/** Returns the epoch of a master. A read that has failed is retried. */
 	CompletableFuture<StoreEpoch> read(String masterId,
 			Supplier<CompletableFuture<RedisAsyncCommands<String, String>>> master) {
 		CompletableFuture<Void> start = new CompletableFuture<>();

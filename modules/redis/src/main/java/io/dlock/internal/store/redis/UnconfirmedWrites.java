@@ -69,7 +69,7 @@ final class UnconfirmedWrites {
 	private synchronized List<Write> removeRenewalsBefore(long time, boolean patient) {
 		List<Write> removed = new ArrayList<>();
 		this.writes.removeIf((write) -> write.renewedTtl() != null
-				&& time - write.completedAt() > (patient ? write.patienceNanos() : 0) && removed.add(write));
+				&& time - write.completedAt() > (patient ? write.replicaWaitNanos() : 0) && removed.add(write));
 		return removed;
 	}
 
@@ -81,7 +81,7 @@ final class UnconfirmedWrites {
 	record Write(long completedAt, @Nullable Duration renewedTtl, CompletableFuture<RenewResult> result) {
 
 		/** Returns how long a renewal can afford to wait for the replicas alone. */
-		long patienceNanos() {
+		long replicaWaitNanos() {
 			return (this.renewedTtl != null) ? this.renewedTtl.toNanos() / 10 : Long.MAX_VALUE;
 		}
 
