@@ -166,7 +166,9 @@ class DashboardBrowserTests extends AbstractDashboardTests {
 			.anyMatch((run) -> run
 				.matches("(?s)■ cancellation requested at .* on web-1, may still be running\\s+Cancelled by ann")));
 		// The store records a lost execution as a cancellation without a duration.
-		writeHistory("jobs.nightly", Stream.of(time + " " + time + " - CANCELLING 1 0 shop@web-1:1-abc "));
+		// It must be a later one, because the instance would restore the cancellation.
+		long later = time + 1000;
+		writeHistory("jobs.nightly", Stream.of(later + " " + later + " - CANCELLING 1 0 shop@web-1:1-abc "));
 		await(() -> text("#jobs span.lost").equals(List.of("? outcome lost on web-1, may still be running")));
 	}
 
