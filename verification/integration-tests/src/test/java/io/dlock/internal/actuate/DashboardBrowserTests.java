@@ -50,7 +50,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests for the content and the actions of the dashboard.
  */
 @Tag("slow")
-class DashboardBrowserTests extends AbstractDashboardTests {
+class DashboardBrowserTests extends DashboardTestSupport {
 
 	private static final String MARKUP = "<img src=x onerror=\"document.title='broken'\"><b>bold</b>";
 

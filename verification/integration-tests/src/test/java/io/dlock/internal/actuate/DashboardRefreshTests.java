@@ -38,7 +38,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * not disturb the user.
  */
 @Tag("slow")
-class DashboardRefreshTests extends AbstractDashboardTests {
+class DashboardRefreshTests extends DashboardTestSupport {
 
 	/** The time within which the page must show a change, or say that it is outdated. */
 	private static final long MAX_AGE_MILLIS = 3000;

@@ -44,7 +44,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
  * Base class for tests of the dashboard in Chromium, served by an application with custom
  * Jackson settings. Screenshots are saved in {@code target/screenshots}.
  */
-abstract class AbstractDashboardTests {
+abstract class DashboardTestSupport {
 
 	@AutoClose("quit")
 	static ChromeDriver browser;
