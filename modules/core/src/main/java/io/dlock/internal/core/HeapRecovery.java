@@ -5,6 +5,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 
 /**
  * Resumes the work of a session after the heap has been full. An {@link OutOfMemoryError}
@@ -38,6 +39,8 @@ final class HeapRecovery {
 
 	/** Whether the previous heartbeat found the probe cleared. */
 	private boolean wasFull;
+
+	private volatile BooleanSupplier hasRoom = HeapRecovery::isTenthOfHeapFree;
 
 	HeapRecovery(Executor eventThreads) {
 		this.eventThreads = eventThreads;
@@ -88,8 +91,12 @@ final class HeapRecovery {
 		this.probe.clear();
 	}
 
-	/** Returns whether a tenth of the heap is free. */
-	private static boolean hasRoom() {
+	/** Replaces the measurement of the heap, for tests. */
+	void simulateRoom(BooleanSupplier hasRoom) {
+		this.hasRoom = hasRoom;
+	}
+
+	private static boolean isTenthOfHeapFree() {
 		Runtime runtime = Runtime.getRuntime();
 		return runtime.totalMemory() - runtime.freeMemory() < runtime.maxMemory() * 0.9;
 	}
@@ -135,7 +142,8 @@ final class HeapRecovery {
 			if (!this.due.compareAndSet(true, false)) {
 				return;
 			}
-			boolean last = hasRoom() && ++this.attemptsWithRoom >= MAX_ATTEMPTS_WITH_ROOM;
+			boolean last = HeapRecovery.this.hasRoom.getAsBoolean()
+					&& ++this.attemptsWithRoom >= MAX_ATTEMPTS_WITH_ROOM;
 			try {
 				this.action.run(last);
 			}
