@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { FILES, GROUP_ID, ROOT } from './project.js'
 
 const SECTIONS = {
-  Learn: ['getting-started', 'concepts', 'guarantees'],
+  Learn: ['getting-started', 'concepts', 'guarantees', 'comparison'],
   Use: ['jobs', 'recipes', 'locks', 'semaphores', 'listeners', 'leader-election', 'reactive', 'events', 'testing'],
   Operate: [
     'operations/checklist',

@@ -42,6 +42,7 @@ class JavaSnippetTests {
 				org.springframework.data.repository.CrudRepository<Order, Long> orders;
 				String tenant;
 				Store store;
+				Accounts accounts;
 				Imports imports;
 				Invoices invoices;
 				Tenants tenants;
@@ -65,12 +66,16 @@ class JavaSnippetTests {
 					void ship(long id);
 					List<Order> open();
 				}
+				interface Accounts {
+					void transfer(long from, long to, long cents);
+				}
 				interface Catalog {
 					void buildIndexIfMissing();
 					void export();
 					void replace();
 				}
 				interface Imports {
+					void consumeUntilInterrupted() throws InterruptedException;
 					void importNext() throws InterruptedException;
 					void start();
 					void start(Lease lease);
