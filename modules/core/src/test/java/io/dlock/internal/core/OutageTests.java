@@ -229,8 +229,10 @@ class OutageTests {
 	/** On a slow machine, the first reason may be a timeout that hides the real one. */
 	@Test
 	void eachDistinctReasonIsLoggedOnceBeforeFirstConnection() {
-		OutageTracker starting = new OutageTracker(new StoreClient(this.fixture.store, "starting"),
-				RegistryFixture.SETTINGS, this.fixture.time, this.fixture.registry.session("a").events(), (probe) -> {
+		StoreClient client = new StoreClient(this.fixture.store, "starting");
+		OutageTracker starting = new OutageTracker(client, RegistryFixture.SETTINGS, this.fixture.time,
+				this.fixture.registry.session("a").events(),
+				new ReconnectWindow(client, RegistryFixture.SETTINGS, this.fixture.time), (probe) -> {
 				});
 		this.fixture.store.available = false;
 		for (String reason : List.of("timed out after 1 s", "timed out after 2 s", "wrong password",

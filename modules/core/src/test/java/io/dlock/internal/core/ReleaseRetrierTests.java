@@ -26,6 +26,7 @@ class ReleaseRetrierTests {
 
 	private final OutageTracker outageTracker = new OutageTracker(this.client, RegistryFixture.SETTINGS, this.time,
 			new EventPublisher(new RegistryFixture().registry, List.of(), new SameThreadExecutor(), this.time),
+			new ReconnectWindow(this.client, RegistryFixture.SETTINGS, this.time),
 			(probe) -> this.retrier.prepareRelease(probe).run());
 
 	private final ReleaseRetrier retrier = new ReleaseRetrier(
