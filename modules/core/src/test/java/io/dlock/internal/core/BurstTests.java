@@ -2,7 +2,6 @@ package io.dlock.internal.core;
 
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -17,6 +16,7 @@ import io.dlock.internal.core.StubLockStore.Release;
 import io.dlock.internal.core.StubLockStore.Renew;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CommandRejectedException;
+import io.dlock.internal.store.RowContentionException;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -242,8 +242,8 @@ class BurstTests {
 	@Test
 	void backlogDoesNotHideFailureOfOwnRequest() {
 		List<CompletableFuture<?>> calls = List.of(this.fixture.tryAcquire("a"), this.fixture.tryAcquire("b", SECOND));
-		sent(Acquire.class).forEach(
-				(command) -> command.result().completeExceptionally(new ConcurrentModificationException("locked row")));
+		sent(Acquire.class)
+			.forEach((command) -> command.result().completeExceptionally(new RowContentionException("locked row")));
 		burst(this.fixture::acquire);
 		grantOnePerSecond(2);
 		calls.forEach(BurstTests::assertUnavailable);

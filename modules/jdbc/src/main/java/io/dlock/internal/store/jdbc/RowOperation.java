@@ -2,7 +2,6 @@ package io.dlock.internal.store.jdbc;
 
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
@@ -11,6 +10,7 @@ import java.util.function.BiFunction;
 import java.util.function.Consumer;
 
 import io.dlock.internal.store.GrantId;
+import io.dlock.internal.store.RowContentionException;
 import io.dlock.internal.store.SerializedLock;
 import io.dlock.internal.store.StoredLock;
 import io.dlock.internal.store.jdbc.LockRow.Change;
@@ -160,7 +160,7 @@ final class RowOperation {
 			this.dueAtNanos = now + randomBackoffNanos(now);
 		}
 		if (now - this.firstConflictNanos > RETRY_TIMEOUT_NANOS) {
-			fail(new ConcurrentModificationException(reason));
+			fail(new RowContentionException(reason));
 		}
 	}
 

@@ -5,7 +5,6 @@ import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -26,6 +25,7 @@ import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.LockStoreContract;
 import io.dlock.internal.store.RecordingListener;
 import io.dlock.internal.store.RenewResult;
+import io.dlock.internal.store.RowContentionException;
 import io.dlock.internal.store.StoreClient;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.testing.DatabaseServer;
@@ -404,7 +404,7 @@ class JdbcLockStoreTests {
 						assertThat(this.one.renew(this.one.renewal(KEY, 100, granted, LONG_TTL)))
 							.isEqualTo(new RenewResult.Renewed());
 						results.forEach((result) -> assertThatThrownBy(result.toCompletableFuture()::join)
-							.hasCauseInstanceOf(ConcurrentModificationException.class));
+							.hasCauseInstanceOf(RowContentionException.class));
 					}
 				});
 			assertThat(blocked.stream().map(this.one::renew)).containsOnly(new RenewResult.Renewed());
@@ -526,7 +526,7 @@ class JdbcLockStoreTests {
 					List<CompletableFuture<RenewResult>> results = renewTogether(four, renewals);
 					assertThat(results.subList(0, 49).stream().map(CompletableFuture::join))
 						.containsOnly(new RenewResult.Renewed());
-					assertThatThrownBy(results.get(49)::join).hasCauseInstanceOf(ConcurrentModificationException.class);
+					assertThatThrownBy(results.get(49)::join).hasCauseInstanceOf(RowContentionException.class);
 				});
 			assertThat(SERVER.queryForInt(waits)).isEqualTo(before);
 			assertThat(four.renew(renewals.get(49))).isEqualTo(new RenewResult.Renewed());
