@@ -1,5 +1,5 @@
 /**
- * Fault injection tests with complete applications. {@code docs/internals/faults.md} maps
+ * Fault injection tests with complete applications. {@code verification/README.md} maps
  * each fault to its tests.
  */
 @NullMarked
