@@ -7,6 +7,7 @@ import java.util.concurrent.atomic.AtomicReference;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
+import io.dlock.LockLostException;
 import io.dlock.LockOptions;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLockRegistry;
@@ -21,6 +22,7 @@ import org.springframework.jdbc.datasource.embedded.EmbeddedDatabase;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseBuilder;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseType;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.support.TransactionTemplate;
@@ -69,6 +71,41 @@ class AcquiredLeaseTests {
 			this.testLocks.expire("work");
 			onOtherThread(lease::close);
 		});
+	}
+
+	@Test
+	void lossOfLeaseThatWorkerHasFinishedDoesNotRollBack() throws InterruptedException {
+		Lease lease = this.lock.acquire();
+		assertCommitted(() -> onOtherThread(() -> {
+			try (lease) {
+				runAndLose(lease);
+			}
+		}));
+	}
+
+	@Test
+	void lossRollsBackIfWorkerLeavesLeaseOpen() throws InterruptedException {
+		Lease lease = this.lock.acquire();
+		assertRejected(() -> {
+			onOtherThread(() -> runAndLose(lease));
+			onOtherThread(lease::close);
+		});
+	}
+
+	@Test
+	void lossRollsBackIfAcquiringThreadClosesLeaseOutsideTransaction() throws InterruptedException {
+		Lease lease = this.lock.acquire();
+		TransactionTemplate suspending = new TransactionTemplate(this.manager);
+		suspending.setPropagationBehavior(TransactionDefinition.PROPAGATION_NOT_SUPPORTED);
+		assertRejected(() -> {
+			this.testLocks.expire("work");
+			suspending.executeWithoutResult((status) -> lease.close());
+		});
+	}
+
+	private void runAndLose(Lease lease) {
+		assertThatExceptionOfType(LockLostException.class)
+			.isThrownBy(() -> lease.run(() -> this.testLocks.expire(lease.key())));
 	}
 
 	@Test
