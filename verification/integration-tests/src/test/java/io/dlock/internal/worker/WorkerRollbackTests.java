@@ -25,7 +25,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 /**
- * Tests the rollback rule that {@code docs/leader-election.md} recommends for workers.
+ * Tests that a shutdown rolls back a worker's unfinished transaction by default, and that
+ * another instance continues the work.
  */
 class WorkerRollbackTests {
 
@@ -83,7 +84,7 @@ class WorkerRollbackTests {
 			this.bank = bank;
 		}
 
-		@Transactional(rollbackFor = Exception.class)
+		@Transactional
 		public void importNext() throws InterruptedException {
 			this.bank.transfer();
 		}
