@@ -99,9 +99,9 @@ public interface LockRegistry {
 	/**
 	 * Acquires several exclusive locks, waiting if necessary. The locks are always
 	 * acquired in key order, so callers that list the keys differently cannot deadlock.
-	 * If the method fails, it releases the locks that it has acquired. Use
-	 * {@link LeaseGroup#run} to protect the work and the transactions that it begins:
-	 * <pre>
+	 * If the method fails, it releases the locks that it has acquired. The leases protect
+	 * the transactions that the calling thread begins. To also have the work interrupted
+	 * if a lock is lost, use {@link LeaseGroup#run}: <pre>
 	 * try (LeaseGroup accounts = locks.acquireAll(Duration.ofSeconds(5), from, to)) {
 	 *     accounts.run(() -&gt; transfer(from, to, amount));
 	 * }

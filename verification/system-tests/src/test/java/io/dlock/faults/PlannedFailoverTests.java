@@ -38,7 +38,7 @@ class PlannedFailoverTests {
 		}
 	}
 
-	/** The checklist recommends this setting for applications without fencing. */
+	/** The Redis guide offers this setting to limit data loss. */
 	@Test
 	void guaranteesHoldWithMinAcks() throws Exception {
 		try (SentinelSet set = SentinelSet.start()) {

@@ -59,7 +59,7 @@ class SentinelAvailabilityTests {
 		});
 	}
 
-	/** The checklist recommends this setting for applications without fencing. */
+	/** The Redis guide offers this setting to limit data loss. */
 	@Test
 	void locksSurviveCrashOfMasterWithMinAcks() throws Exception {
 		SentinelSet set = this.applications.sentinels();

@@ -11,10 +11,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Completes asynchronous acquisitions and releases on a small number of event threads.
  * <p>
- * With a thread for each completion, a burst of 10,000 acquisitions started about 150
- * threads instead of 4, all competing with the one thread that reads the store's
- * responses. A completion runs application code, however, which may block. More threads
- * are therefore added for as long as the queue moves slowly.
+ * With a thread for each completion, a burst of acquisitions would start many threads,
+ * all competing with the one thread that reads the store's responses. A completion runs
+ * application code, however, which may block. More threads are therefore added for as
+ * long as the queue moves slowly.
  */
 final class CompletionQueue implements Executor {
 
