@@ -18,7 +18,7 @@ const SECTIONS = {
   ],
   Reference: ['reference/properties', 'reference/meters', 'reference/endpoint', 'limitations', 'reference/compatibility'],
   Migrate: ['migrate/from-shedlock', 'migrate/from-redisson', 'migrate/from-spring-integration', 'migrate/away-from-dlock'],
-  Internals: ['internals/design', 'internals/faults', 'internals/performance', 'internals/releasing']
+  Internals: ['internals/design', 'internals/dependencies', 'internals/performance', 'internals/releasing']
 }
 
 export const sidebar = Object.entries(SECTIONS).map(([text, pages]) => ({
@@ -44,6 +44,7 @@ export const nav = [
       { text: 'Sample application', link: `${FILES}sample-app/README.md` },
       { text: 'Changelog', link: `${FILES}CHANGELOG.md` },
       { text: 'Security', link: `${FILES}SECURITY.md` },
+      { text: 'Verification', link: `${FILES}verification/README.md` },
       { text: 'Contributing', link: `${FILES}CONTRIBUTING.md` }
     ]
   }
