@@ -6,8 +6,7 @@
  * <li>{@link io.dlock.internal.transaction.SpringTransactionBinding} holds a lock that is
  * acquired in a transaction until that transaction completes, and its
  * {@code CommitVerifier} checks all leases of the thread before each commit. This check
- * is local, so it cannot stop a process that pauses between the check and the
- * commit.</li>
+ * cannot stop a process that pauses between the check and the commit.</li>
  * <li>{@link io.dlock.internal.fence.TransactionFence} closes that gap in the
  * database.</li>
  * </ol>
