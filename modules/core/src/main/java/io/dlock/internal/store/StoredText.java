@@ -1,14 +1,20 @@
 package io.dlock.internal.store;
 
+import java.util.regex.Pattern;
+
+import org.jspecify.annotations.Nullable;
+
 /**
  * The rule for text from an application or an operator: only a short, single line of
- * well-formed Unicode is stored. A key or a job name that breaks the rule is rejected,
- * because repairing it could merge two identities. All other text is sanitized.
+ * well-formed Unicode is stored or logged. A key or a job name that breaks the rule is
+ * rejected, because repairing it could merge two identities. All other text is sanitized.
  */
 public final class StoredText {
 
 	/** The maximum length in code points. An exception message may quote a document. */
 	private static final int MAX_LENGTH = 500;
+
+	private static final Pattern WHITESPACE = Pattern.compile("[\\s\\v]+");
 
 	private StoredText() {
 	}
@@ -38,6 +44,24 @@ public final class StoredText {
 		int[] kept = text.codePoints().limit(MAX_LENGTH + 1).map((each) -> isIllegal(each) ? '?' : each).toArray();
 		return (kept.length > MAX_LENGTH) ? new String(kept, 0, MAX_LENGTH - 3) + "..."
 				: new String(kept, 0, kept.length);
+	}
+
+	/** Like {@link #sanitize}, but first joins the lines of a message with spaces. */
+	public static String toLine(String message) {
+		return sanitize(WHITESPACE.matcher(message).replaceAll(" "));
+	}
+
+	/**
+	 * Prepares the message of an exception for a log statement. Unlike {@link #toLine},
+	 * it also keeps the end of a long message, where dlock appends its advice.
+	 */
+	public static String toLogLine(@Nullable String message) {
+		String text = String.valueOf(message);
+		int tail = Math.max(0, text.length() - MAX_LENGTH);
+		if (tail > 0 && Character.isLowSurrogate(text.charAt(tail))) {
+			tail++;
+		}
+		return toLine(text.substring(0, tail)) + toLine(text.substring(tail));
 	}
 
 	/**

@@ -6,6 +6,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
 import io.dlock.internal.store.StoreListener;
+import io.dlock.internal.store.StoredText;
 import io.dlock.internal.store.jdbc.LockTable.Range;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -71,7 +72,7 @@ final class TableCleaner {
 		catch (SQLException | RuntimeException ex) {
 			if (++this.failures == MAX_ATTEMPTS) {
 				this.listener.log(() -> logger.warn("Failed to delete expired rows from tables '{}' and '{}': {}",
-						this.settings.table(), this.settings.fenceTable(), ex.getMessage()));
+						this.settings.table(), this.settings.fenceTable(), StoredText.toLogLine(ex.getMessage())));
 				endRange();
 				return INTERVAL_NANOS;
 			}

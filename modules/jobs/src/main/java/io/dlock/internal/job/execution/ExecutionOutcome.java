@@ -6,6 +6,7 @@ import java.util.stream.Stream;
 import io.dlock.LossReason;
 import io.dlock.NoRetryException;
 import io.dlock.internal.job.history.ExecutionRecord.State;
+import io.dlock.internal.store.StoredText;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,12 +45,12 @@ record ExecutionOutcome(@Nullable Throwable failure, @Nullable LossReason lossRe
 		return this.shuttingDown ? State.INTERRUPTED : State.FAILED;
 	}
 
-	/** Returns a single line that explains a failure, or an empty string. */
+	/** Returns a short line that explains a failure, or an empty string. */
 	String detail() {
 		if (isLockLostUnexpectedly()) {
 			return "Lock lost: " + this.lossReason;
 		}
-		return (this.failure != null) ? this.failure.toString().replaceAll("\\s+", " ") : "";
+		return (this.failure != null) ? StoredText.toLine(this.failure.toString()) : "";
 	}
 
 	private boolean isLockLostUnexpectedly() {

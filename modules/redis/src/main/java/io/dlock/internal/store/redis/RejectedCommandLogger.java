@@ -5,6 +5,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 import io.dlock.internal.store.StoreListener;
+import io.dlock.internal.store.StoredText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,7 +33,7 @@ final class RejectedCommandLogger {
 	void onRejected(String server, String reply, StoreListener listener) {
 		if (markLogged(reply)) {
 			listener.log(() -> logger.warn("{} rejected a command that dlock requires, so locks and jobs can fail ({})",
-					server, reply));
+					server, StoredText.toLogLine(reply)));
 		}
 	}
 
