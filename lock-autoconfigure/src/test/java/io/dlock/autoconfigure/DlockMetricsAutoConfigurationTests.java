@@ -99,6 +99,23 @@ class DlockMetricsAutoConfigurationTests {
 			});
 	}
 
+	/** The filter is the one that {@code SECURITY.md} shows. */
+	@Test
+	void observationFilterRemovesKey() {
+		TestObservationRegistry observations = TestObservationRegistry.create();
+		observations.observationConfig()
+			.observationFilter((context) -> context.removeHighCardinalityKeyValue("dlock.key"));
+		this.metricsContextRunner.withBean(ObservationRegistry.class, () -> observations)
+			.withBean(Jobs.class)
+			.run((context) -> {
+				context.getBean(Jobs.class).locked();
+				assertThat(observations).hasObservationWithNameEqualTo("dlock.lock.call")
+					.that()
+					.doesNotHaveHighCardinalityKeyValueWithKey("dlock.key")
+					.hasBeenStopped();
+			});
+	}
+
 	@Test
 	void scheduledJobHasMeters() {
 		PrometheusMeterRegistry prometheus = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
