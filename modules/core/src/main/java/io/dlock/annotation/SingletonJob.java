@@ -140,7 +140,8 @@ public @interface SingletonJob {
 	 * The minimum time for which the lock is held, even if the job completes earlier. It
 	 * does not apply to an execution that was interrupted or is about to be retried. This
 	 * setting is meant for direct calls, such as those of a third-party scheduler.
-	 * Scheduled executions do not need it in order to run only once.
+	 * Scheduled executions do not need it in order to run only once. A value above 100
+	 * years counts as 100 years.
 	 * @return the minimum hold time
 	 */
 	String minHold() default "0s";

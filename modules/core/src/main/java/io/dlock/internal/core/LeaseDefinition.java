@@ -27,6 +27,16 @@ record LeaseDefinition(String key, LockKind kind, int limit, Duration ttl, LockO
 	/** Longer TTLs are renewed as often as this one. */
 	private static final long MAX_RENEWAL_TTL_NANOS = TimeUnit.SECONDS.toNanos(10);
 
+	/**
+	 * A longer minHold counts as this one. A store rejects a release whose expiry time
+	 * overflows, and the lock would then become free after its TTL.
+	 */
+	private static final Duration MAX_MIN_HOLD = Duration.ofDays(36_500);
+
+	LeaseDefinition {
+		minHold = (minHold.compareTo(MAX_MIN_HOLD) > 0) ? MAX_MIN_HOLD : minHold;
+	}
+
 	LeaseDefinition(String key, LockKind kind, int limit, Duration ttl, LockOptions options, Duration minHold,
 			@Nullable Metadata metadata, @Nullable String name) {
 		this(key, kind, limit, ttl, options, minHold, metadata, name, false);

@@ -140,6 +140,34 @@ class AnnotationAttributeTests {
 		assertLastsForTenMinutes(this::isHeld);
 	}
 
+	@ParameterizedTest
+	@ValueSource(strings = { "9999999d", "9223372036854775807ms", "9223372036854775807s" })
+	void hugeMinHoldRetainsLockForOneHundredYears(String minHold) {
+		start(Service.class, "min-hold=" + minHold);
+		this.work.finish();
+		call(Call.JOB);
+		this.events.await("Released " + KEY);
+		this.locks.advance(Duration.ofMinutes(1));
+		assertThat(this.locks.registry().holder(KEY).orElseThrow().remaining().toDays()).isEqualTo(36_499);
+	}
+
+	@ParameterizedTest
+	@EnumSource(mode = Mode.MATCH_NONE, names = ".*SCHEDULED_JOB")
+	void hugeWaitTimeoutAndMaxHoldMeanNoLimit(Call call) {
+		start(Service.class, "wait-timeout=9223372036854775807s", "max-hold=9223372036854775807s");
+		CompletableFuture<?> result;
+		try (Lease holder = this.locks.registry().obtain(KEY).acquireAsync().join()) {
+			result = callAsync(call);
+			this.events.await("Listening " + KEY);
+			this.locks.advance(Duration.ofMinutes(1));
+		}
+		await().until(this.work::isRunning);
+		this.locks.advance(Duration.ofMinutes(1));
+		assertThat(this.work.isRunning()).isTrue();
+		this.work.finish();
+		assertThat(result).succeedsWithin(Duration.ofMinutes(1));
+	}
+
 	@Test
 	void minHoldRetainsLockAfterFailedExecution() {
 		start(Service.class, "min-hold=10m", "max-retries=0");
