@@ -231,6 +231,19 @@ class JobMethodInvocationTests {
 			.hasSize((resultType == ResultType.FUTURE) ? 1 : 0);
 	}
 
+	@Test
+	void messageOfFailureIsLoggedAsOneShortLine(CapturedOutput output) {
+		schedule(this.context.locks.registry().obtain("work").tryAcquire().orElseThrow());
+		assertThatIllegalStateException().isThrownBy(() -> this.jobs.future(new CompletableFuture<>(), () -> {
+			throw new IllegalStateException("no\u2028ink\u001b[31m\r\n" + "m".repeat(5000));
+		}));
+		assertThat(output.toString().lines().filter((line) -> line.contains(" finished: FAILED "))).singleElement()
+			.asString()
+			.contains("no ink?[31m m")
+			.endsWith("m...")
+			.hasSizeLessThan(1000);
+	}
+
 	/** With {@code @Async}, the exception ends up in a future that is never read. */
 	@Test
 	void failureBeforeFutureIsReturnedIsLoggedAsWarning(CapturedOutput output) {
