@@ -10,6 +10,7 @@ import io.dlock.internal.core.DefaultInstanceId;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.core.TransactionBinding;
+import io.dlock.internal.diagnostics.DurationUnitValidator;
 import io.dlock.internal.diagnostics.HostName;
 import io.dlock.internal.diagnostics.PropertyNameValidator;
 import io.dlock.internal.diagnostics.StartupHints;
@@ -78,6 +79,12 @@ public final class DlockAutoConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+	static DurationUnitValidator dlockDurationUnitValidator() {
+		return new DurationUnitValidator();
+	}
+
+	@Bean
+	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 	static InternalBeansPostProcessor dlockInternalBeansPostProcessor() {
 		return new InternalBeansPostProcessor();
 	}
@@ -124,7 +131,7 @@ public final class DlockAutoConfiguration {
 		return stores.getIfAvailable(() -> {
 			// Present if the JDBC store is selected and its module is on the classpath.
 			if (context.containsLocalBean(DatabaseInitializationConfiguration.class.getName())) {
-				throw DlockProperties.invalid("store", properties.store(),
+				throw DlockPropertiesValidator.invalid("store", properties.store(),
 						"The JDBC store needs HikariCP and Spring Boot's JDBC support."
 								+ " To use another pool, keep com.zaxxer:HikariCP on the classpath and set spring.datasource.type.");
 			}
@@ -132,7 +139,7 @@ public final class DlockAutoConfiguration {
 					? "dlock-spring-boot-starter for Redis or dlock-spring-boot-starter-jdbc for a database"
 					: (properties.store() == Store.JDBC) ? "dlock-spring-boot-starter-jdbc"
 							: "dlock-spring-boot-starter";
-			throw DlockProperties.invalid("store", properties.store(),
+			throw DlockPropertiesValidator.invalid("store", properties.store(),
 					"The libraries for the store are missing. Add " + starter + ".");
 		});
 	}
@@ -222,8 +229,9 @@ public final class DlockAutoConfiguration {
 			boolean hasJdbc = ClassUtils.isPresent(JdbcStoreConfiguration.STORE_CLASS, this.classLoader);
 			if (store == null && hasJdbc
 					&& ClassUtils.isPresent(RedisStoreConfiguration.STORE_CLASS, this.classLoader)) {
-				throw DlockProperties.invalid("store", "", "Both the Redis and the JDBC starter are on the classpath."
-						+ " Set this property to redis or jdbc, or remove one of the starters.");
+				throw DlockPropertiesValidator.invalid("store", "",
+						"Both the Redis and the JDBC starter are on the classpath."
+								+ " Set this property to redis or jdbc, or remove one of the starters.");
 			}
 			if (store == Store.JDBC || (store == null && hasJdbc)) {
 				return new String[] { JdbcStoreConfiguration.class.getName(),

@@ -42,7 +42,7 @@ class MemoryStoreConfiguration {
 	}
 
 	private static void checkStore(DlockProperties properties) {
-		properties.checkStore(DlockProperties.Store.MEMORY);
+		new DlockPropertiesValidator(properties).checkStore(DlockProperties.Store.MEMORY);
 		logger.warn("dlock.store is memory: other processes do not see the locks. Do not use it in production");
 	}
 

@@ -72,7 +72,7 @@ record PropertiesDlockRedisConnectionDetails(DlockProperties properties,
 
 	private static String resolved(String property, String value) {
 		if (value.contains("${")) {
-			throw DlockProperties.invalid(property, value, DlockProperties.UNRESOLVED_PLACEHOLDER);
+			throw DlockPropertiesValidator.invalid(property, value, DlockPropertiesValidator.UNRESOLVED_PLACEHOLDER);
 		}
 		return value;
 	}
@@ -109,7 +109,7 @@ record PropertiesDlockRedisConnectionDetails(DlockProperties properties,
 		catch (IllegalArgumentException ex) {
 			// Reported below, with the name of the property.
 		}
-		throw DlockProperties.invalid(property, node, "Each node must have the form host:port.");
+		throw DlockPropertiesValidator.invalid(property, node, "Each node must have the form host:port.");
 	}
 
 	@Override
@@ -129,7 +129,7 @@ record PropertiesDlockRedisConnectionDetails(DlockProperties properties,
 			return this.sslBundles.getBundle(ssl.bundle());
 		}
 		catch (NoSuchSslBundleException ex) {
-			throw DlockProperties.invalid("ssl.bundle", ssl.bundle(),
+			throw DlockPropertiesValidator.invalid("ssl.bundle", ssl.bundle(),
 					"No SSL bundle with this name exists. Define it under spring.ssl.bundle.");
 		}
 	}

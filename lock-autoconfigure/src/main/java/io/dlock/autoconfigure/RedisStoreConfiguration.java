@@ -49,7 +49,7 @@ class RedisStoreConfiguration {
 	@Bean
 	RedisLockStore dlockLockStore(BeanFactory beans, DlockProperties properties,
 			ObjectProvider<RedisConnectionFactory> applications) {
-		properties.checkStore(DlockProperties.Store.REDIS);
+		new DlockPropertiesValidator(properties).checkStore(DlockProperties.Store.REDIS);
 		LettuceConnectionFactory factory = connectionFactory(beans);
 		checkAckTimeout(properties.replicas(), factory);
 		String description = ConnectionFactories.description(factory);
@@ -81,7 +81,7 @@ class RedisStoreConfiguration {
 		if (factory instanceof DedicatedConnectionFactory) {
 			source = factory.isClusterAware() ? "a third of dlock.command-timeout" : "dlock.command-timeout";
 		}
-		throw DlockProperties.invalid("replicas.ack-timeout", replicas.ackTimeout(),
+		throw DlockPropertiesValidator.invalid("replicas.ack-timeout", replicas.ackTimeout(),
 				"The timeout must be more than %sms below %s (%sms). Lower this timeout, or raise the command timeout."
 					.formatted(MAX_WAIT_OVERRUN.toMillis(), source, limit.toMillis()));
 	}

@@ -24,7 +24,7 @@ record RedisUrl(boolean ssl, String host, @Nullable Integer port, @Nullable Inte
 	static RedisUrl parse(String url) {
 		Matcher parts = URL.matcher(url);
 		if (!parts.matches()) {
-			throw invalid(url.contains("${") ? DlockProperties.UNRESOLVED_PLACEHOLDER
+			throw invalid(url.contains("${") ? DlockPropertiesValidator.UNRESOLVED_PLACEHOLDER
 					: "The URL must have the form redis[s]://[[username:]password@]host[:port][/database], without a"
 							+ " query. Percent-encode special characters in the username and the password.");
 		}

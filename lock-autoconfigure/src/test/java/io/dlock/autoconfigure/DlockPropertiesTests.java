@@ -90,6 +90,11 @@ class DlockPropertiesTests {
 					dlock.port=65536 | dlock.port | 65536 | The port must be between 1 and 65535.
 					dlock.connect-timeout=0 | dlock.connect-timeout | 0 | The timeout must be at least 1ms.
 					dlock.command-timeout=-1s | dlock.command-timeout | -1s | The timeout must be at least 1ms.
+					dlock.connect-timeout=25d | dlock.connect-timeout | 25d | The timeout must not exceed 24d.
+					dlock.command-timeout=30d | dlock.command-timeout | 30d | The timeout must not exceed 24d.
+					dlock.replicas.ack-timeout=9223372036854775807s | dlock.replicas.ack-timeout | 9223372036854775807s | The timeout must not exceed 24d.
+					dlock.database=-1 | dlock.database | -1 | The index must not be negative.
+					dlock.host=a,b | dlock.host | a,b | The value must be a host name or an IP address. Use dlock.port to set the port.
 					dlock.wait-timeout=-1s | dlock.wait-timeout | -1s | The timeout must not be negative.
 					dlock.ttl=99ms | dlock.ttl | 99ms | The TTL must be at least 100ms so that a lock survives a short GC pause.
 					dlock.ttl=366d | dlock.ttl | 366d | The TTL must not exceed 365d. Held locks are renewed automatically.

@@ -38,11 +38,15 @@ class ListNotationTests {
 
 	/** Reads the metadata, so that a new list property is covered too. */
 	static List<String> listProperties() throws IOException {
+		return propertiesOfType("java.util.(List|Set).*");
+	}
+
+	static List<String> propertiesOfType(String pattern) throws IOException {
 		List<String> names = new ArrayList<>();
 		for (Resource metadata : new PathMatchingResourcePatternResolver()
 			.getResources("classpath*:META-INF/spring-configuration-metadata.json")) {
 			names.addAll(JsonPath.read(metadata.getContentAsString(StandardCharsets.UTF_8),
-					"$.properties[?(@.name =~ /dlock.*/ && @.type =~ /java.util.(List|Set).*/)].name"));
+					"$.properties[?(@.name =~ /dlock.*/ && @.type =~ /" + pattern + "/)].name"));
 		}
 		return names;
 	}

@@ -13,20 +13,16 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.dlock.LockOptions;
+import io.dlock.internal.core.ConfiguredName;
 import io.dlock.internal.core.RegistrySettings;
+import io.dlock.internal.store.StoredText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.boot.context.properties.bind.BindResult;
-import org.springframework.boot.context.properties.bind.Binder;
-import org.springframework.boot.context.properties.bind.PropertySourcesPlaceholdersResolver;
-import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.context.ConfigurableApplicationContext;
-import org.springframework.context.support.PropertySourcesPlaceholderConfigurer;
 import org.springframework.core.env.Environment;
-import org.springframework.core.env.PropertySources;
 import org.springframework.expression.ParseException;
 import org.springframework.format.datetime.standard.DurationFormatterUtils;
 import org.springframework.util.Assert;
@@ -57,10 +53,10 @@ public final class AttributeResolver {
 	private final AtomicBoolean missingApplicationNameLogged = new AtomicBoolean();
 
 	/**
-	 * Cached, because creating a binder for each of 200 methods slowed the startup by a
+	 * Cached, because a binder for each of 200 methods would slow the startup by a
 	 * quarter. Concurrent callers may each create one, which is harmless.
 	 */
-	private volatile @Nullable Binder binder;
+	private volatile @Nullable PropertyLookup properties;
 
 	public AttributeResolver(ConfigurableListableBeanFactory beanFactory) {
 		this.beanFactory = beanFactory;
@@ -78,8 +74,15 @@ public final class AttributeResolver {
 		return this.environment.getProperty("spring.application.name", "");
 	}
 
-	public void warnIfApplicationNameIsMissing(String defaultId) {
-		if (applicationName().isBlank() && this.missingApplicationNameLogged.compareAndSet(false, true)) {
+	/** Checks the application name, once a default ID is used as a key or a name. */
+	public void checkApplicationName(String defaultId) {
+		String name = applicationName();
+		if (!name.isBlank()) {
+			rejectStrayCharacters("spring.application.name '%s', which is part of the default key,".formatted(name),
+					name);
+			checkPlaceholders("${spring.application.name:}", name);
+		}
+		else if (this.missingApplicationNameLogged.compareAndSet(false, true)) {
 			logger.warn("spring.application.name is not set, so default names and keys such as '{}' may collide with"
 					+ " those of another application that uses the same store. The applications would then share"
 					+ " locks and skip each other's work. Set the property", defaultId);
@@ -118,12 +121,47 @@ public final class AttributeResolver {
 		Assert.state(!resolved.isBlank(),
 				() -> "Key '%s' is blank. Give it a value, or omit it to use the default key".formatted(template));
 		try {
-			return new KeyTemplate(resolved, annotationType, method, this.beanFactory);
+			KeyTemplate key = new KeyTemplate(resolved, annotationType, method, this.beanFactory);
+			checkPlaceholders(template, resolved);
+			rejectStrayCharacters("Key '%s'".formatted(resolved), key.sample());
+			Assert.state(StoredText.isValidKey(key.sample()),
+					() -> "Key '%s' must not start with '}', and must have at most 500 characters"
+						.formatted(StoredText.sanitize(resolved)));
+			return key;
 		}
 		catch (ParseException ex) {
 			throw new IllegalStateException(
 					"Key '%s' contains an invalid SpEL expression: %s".formatted(resolved, ex.getSimpleMessage()), ex);
 		}
+	}
+
+	/**
+	 * Applies the rule of {@link ConfiguredName} to a name and to its placeholders.
+	 * @param declared the name before its placeholders are resolved
+	 */
+	public void checkName(String declared, String resolved) {
+		checkPlaceholders(declared, resolved);
+		rejectStrayCharacters("name '%s'".formatted(resolved), resolved);
+	}
+
+	/**
+	 * The end of a value may be the middle of a key, as in <code>${region}:sync</code>.
+	 */
+	private void checkPlaceholders(String declared, String resolved) {
+		for (String property : properties().findReferencedProperties(declared)) {
+			String value = resolve(property, "${" + property + "}");
+			// Otherwise, the value has been trimmed or has only selected another
+			// property.
+			if (resolved.contains(value)) {
+				rejectStrayCharacters("The value '%s' of property '%s'".formatted(value, property), value);
+			}
+		}
+	}
+
+	private static void rejectStrayCharacters(String subject, String text) {
+		String problem = ConfiguredName.findProblem(text);
+		Assert.state(problem == null,
+				() -> "%s %s. %s".formatted(StoredText.sanitize(subject), problem, ConfiguredName.CHANGE_ADVICE));
 	}
 
 	/**
@@ -150,27 +188,17 @@ public final class AttributeResolver {
 		if (declared != null) {
 			return declared;
 		}
-		Binder binder = this.binder;
-		if (binder == null) {
-			binder = createBinder();
-			this.binder = binder;
-		}
-		BindResult<Duration> configured = binder.bind("dlock.wait-timeout", Duration.class);
-		return configured.isBound() ? configured.get() : RegistrySettings.DEFAULT_WAIT_TIMEOUT;
+		return Objects.requireNonNullElse(properties().get("dlock.wait-timeout", Duration.class),
+				RegistrySettings.DEFAULT_WAIT_TIMEOUT);
 	}
 
-	/**
-	 * Creates a binder that uses the same property sources as
-	 * {@code @ConfigurationProperties}. The properties bean cannot be used during
-	 * post-processing.
-	 */
-	private Binder createBinder() {
-		var configurers = this.beanFactory.getBeansOfType(PropertySourcesPlaceholderConfigurer.class, false, false);
-		if (configurers.size() != 1) {
-			return Binder.get(this.environment);
+	private PropertyLookup properties() {
+		PropertyLookup properties = this.properties;
+		if (properties == null) {
+			properties = new PropertyLookup(this.beanFactory);
+			this.properties = properties;
 		}
-		PropertySources sources = configurers.values().iterator().next().getAppliedPropertySources();
-		return new Binder(ConfigurationPropertySources.from(sources), new PropertySourcesPlaceholdersResolver(sources));
+		return properties;
 	}
 
 	public @Nullable Duration parseOptionalDuration(String attribute, String value) {

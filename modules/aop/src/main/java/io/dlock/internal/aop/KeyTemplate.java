@@ -10,6 +10,7 @@ import java.util.Collection;
 import java.util.Date;
 import java.util.List;
 import java.util.UUID;
+import java.util.stream.Collectors;
 
 import org.jspecify.annotations.Nullable;
 
@@ -85,6 +86,13 @@ public final class KeyTemplate {
 	public @Nullable String constantValue() {
 		boolean constant = this.parts.size() == 1 && this.parts.get(0) instanceof LiteralExpression;
 		return constant ? this.parts.get(0).getExpressionString() : null;
+	}
+
+	/** Returns the key that results if every expression evaluates to {@code 0}. */
+	String sample() {
+		return this.parts.stream()
+			.map((part) -> (part instanceof LiteralExpression) ? part.getExpressionString() : "0")
+			.collect(Collectors.joining());
 	}
 
 	/**

@@ -33,7 +33,7 @@ final class WithLockAnnotationParser implements LockAnnotationParser {
 		String id = resolver.defaultId(method, bean);
 		String[] templates = annotation.key();
 		if (templates.length == 0) {
-			resolver.warnIfApplicationNameIsMissing(id);
+			resolver.checkApplicationName(id);
 			templates = new String[] { id };
 		}
 		List<KeyTemplate> keys = Stream.of(templates)

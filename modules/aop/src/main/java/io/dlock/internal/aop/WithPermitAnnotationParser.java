@@ -29,7 +29,7 @@ final class WithPermitAnnotationParser implements LockAnnotationParser {
 		if (template.isEmpty()) {
 			// The suffix keeps the key apart from that of a lock on the same method.
 			template = resolver.defaultId(method, bean) + ":permits";
-			resolver.warnIfApplicationNameIsMissing(template);
+			resolver.checkApplicationName(template);
 		}
 		String name = bean.localId(method);
 		KeyTemplate key = resolver.parseKey(WithPermit.class, template, method);

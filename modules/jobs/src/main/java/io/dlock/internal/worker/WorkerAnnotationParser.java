@@ -48,7 +48,7 @@ public final class WorkerAnnotationParser implements LockAnnotationParser {
 		validate(method, bean.type());
 		String id = resolver.defaultId(method, bean);
 		if (annotation.key().isEmpty()) {
-			resolver.warnIfApplicationNameIsMissing(id);
+			resolver.checkApplicationName(id);
 		}
 		KeyTemplate key = resolver.parseKey(SingletonWorker.class, annotation.key().isEmpty() ? id : annotation.key(),
 				method);

@@ -69,8 +69,7 @@ class JobNameTests {
 	void startupWhenNameCannotBeStoredFails(String text) {
 		this.context.setProperty("spring.application.name", text);
 		this.context.setProperty("report.lock", "daily-report");
-		assertThatException().isThrownBy(() -> this.context.start(Jobs.class))
-			.withStackTraceContaining("Invalid job name 'a?b:");
+		assertThatException().isThrownBy(() -> this.context.start(Jobs.class)).withStackTraceContaining("name 'a?b");
 	}
 
 	@Test
