@@ -22,7 +22,6 @@ import org.springframework.jdbc.datasource.embedded.EmbeddedDatabase;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseBuilder;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseType;
 import org.springframework.jdbc.support.JdbcTransactionManager;
-import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.support.TransactionTemplate;
@@ -74,38 +73,13 @@ class AcquiredLeaseTests {
 	}
 
 	@Test
-	void lossOfLeaseThatWorkerHasFinishedDoesNotRollBack() throws InterruptedException {
+	void lossRollsBackEvenIfWorkerRunsUnderLeaseAndClosesIt() throws InterruptedException {
 		Lease lease = this.lock.acquire();
-		assertCommitted(() -> onOtherThread(() -> {
-			try (lease) {
-				runAndLose(lease);
-			}
+		assertRejected(() -> onOtherThread(() -> {
+			assertThatExceptionOfType(LockLostException.class)
+				.isThrownBy(() -> lease.run(() -> this.testLocks.expire("work")));
+			lease.close();
 		}));
-	}
-
-	@Test
-	void lossRollsBackIfWorkerLeavesLeaseOpen() throws InterruptedException {
-		Lease lease = this.lock.acquire();
-		assertRejected(() -> {
-			onOtherThread(() -> runAndLose(lease));
-			onOtherThread(lease::close);
-		});
-	}
-
-	@Test
-	void lossRollsBackIfAcquiringThreadClosesLeaseOutsideTransaction() throws InterruptedException {
-		Lease lease = this.lock.acquire();
-		TransactionTemplate suspending = new TransactionTemplate(this.manager);
-		suspending.setPropagationBehavior(TransactionDefinition.PROPAGATION_NOT_SUPPORTED);
-		assertRejected(() -> {
-			this.testLocks.expire("work");
-			suspending.executeWithoutResult((status) -> lease.close());
-		});
-	}
-
-	private void runAndLose(Lease lease) {
-		assertThatExceptionOfType(LockLostException.class)
-			.isThrownBy(() -> lease.run(() -> this.testLocks.expire(lease.key())));
 	}
 
 	@Test
