@@ -45,8 +45,8 @@ public final class ConfiguredName {
 	public static @Nullable String findProblem(String name) {
 		Matcher invisible = INVISIBLE.matcher(name);
 		if (invisible.find()) {
-			return String.format(Locale.ROOT, "contains the invisible character U+%04X",
-					name.codePointAt(invisible.start()));
+			String hex = Integer.toHexString(name.codePointAt(invisible.start())).toUpperCase(Locale.ROOT);
+			return "contains the invisible character U+" + "0".repeat(Math.max(0, 4 - hex.length())) + hex;
 		}
 		if (name.startsWith(" ") || name.endsWith(" ")) {
 			return name.startsWith(" ") ? "starts with a space" : "ends with a space";
