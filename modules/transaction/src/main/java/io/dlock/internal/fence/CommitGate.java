@@ -19,6 +19,7 @@ import io.dlock.internal.fence.TransactionFence.Result;
 import io.dlock.internal.sql.AdvisoryLocks;
 import io.dlock.internal.sql.Dialect;
 import io.dlock.internal.sql.SqlErrors;
+import io.dlock.internal.store.StoredText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -187,7 +188,7 @@ public final class CommitGate implements Fence {
 		if (SqlErrors.isUnsupported(failure)) {
 			this.rejectedAt.put(database(connection), System.nanoTime());
 		}
-		warnOnce("a statement for advisory locks failed: " + failure.getMessage());
+		warnOnce("a statement for advisory locks failed: " + StoredText.toLogLine(failure.getMessage()));
 	}
 
 	private void warnOnce(String reason) {

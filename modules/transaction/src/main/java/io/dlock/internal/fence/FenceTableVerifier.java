@@ -17,6 +17,7 @@ import io.dlock.internal.sql.SqlErrors;
 import io.dlock.internal.sql.TableCreator;
 import io.dlock.internal.sql.TableCreator.Table;
 import io.dlock.internal.sql.TableValidator;
+import io.dlock.internal.store.StoredText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -81,7 +82,7 @@ public final class FenceTableVerifier {
 			logger.warn(
 					"Could not verify fence table {} at startup. Transactions under a lock will use it"
 							+ " without a check of its definition: {}",
-					this.table, NestedExceptionUtils.getMostSpecificCause(ex).getMessage());
+					this.table, StoredText.toLogLine(NestedExceptionUtils.getMostSpecificCause(ex).getMessage()));
 			return this.table;
 		}
 	}
