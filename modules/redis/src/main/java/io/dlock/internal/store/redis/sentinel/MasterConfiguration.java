@@ -42,6 +42,14 @@ public record MasterConfiguration(String host, int port, long epoch) {
 		return this.host.equals(other.host) && this.port == other.port;
 	}
 
+	/**
+	 * Returns whether this master has replaced another. The same address with a greater
+	 * epoch means a failover followed by a failback.
+	 */
+	public boolean isFailoverFrom(MasterConfiguration former) {
+		return !former.hasSameAddress(this) || this.epoch > former.epoch;
+	}
+
 	public String address() {
 		return this.host + ":" + this.port;
 	}

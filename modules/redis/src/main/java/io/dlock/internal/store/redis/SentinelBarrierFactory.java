@@ -1,0 +1,72 @@
+package io.dlock.internal.store.redis;
+
+import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
+import io.dlock.internal.store.redis.sentinel.SentinelListener;
+import io.dlock.internal.store.redis.sentinel.SentinelMonitor;
+import io.dlock.internal.store.redis.sentinel.SentinelReport;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Creates the {@link ConfirmationBarrier} for each connection to a Sentinel master, and
+ * passes the reports of the sentinels to the latest one. It keeps what must outlive a
+ * barrier: the {@link SentinelWitnesses} and the number of replicas in sync.
+ */
+final class SentinelBarrierFactory {
+
+	private final RedisKeys keys;
+
+	private final SentinelWitnesses witnesses;
+
+	/** The barrier of the latest connections, if writes are confirmed. */
+	private volatile @Nullable ConfirmationBarrier barrier;
+
+	/** Outlives a reconnect to the same master. Confined to the connector thread. */
+	private @Nullable Replicas replicas;
+
+	SentinelBarrierFactory(RedisKeys keys, int sentinelCount) {
+		this.keys = keys;
+		this.witnesses = new SentinelWitnesses(sentinelCount);
+	}
+
+	/** See {@link SentinelListener#onReport}. */
+	void onReport(String sentinel, SentinelReport report) {
+		this.witnesses.onReport(sentinel, report, System.nanoTime());
+		ConfirmationBarrier latest = this.barrier;
+		if (latest != null) {
+			latest.onWitnessReport();
+			latest.probeReplicas();
+		}
+	}
+
+	/** See {@link SentinelListener#onFailure}. */
+	void onFailure(String sentinel) {
+		this.witnesses.onFailure(sentinel);
+	}
+
+	/** Creates a barrier, which receives the reports of the sentinels from now on. */
+	WriteBarrier create(ServerConnections connections, MasterConfiguration master, SentinelMonitor monitor,
+			ConfirmationSettings confirmation, ConfirmationLogger confirmationLogger) {
+		ReplicatedMaster monitored = new MonitoredMaster(connections, master, monitor, this.witnesses, this.keys);
+		ConfirmationBarrier created = new ConfirmationBarrier(connections, monitored, replicasOf(master), confirmation,
+				confirmationLogger);
+		this.barrier = created;
+		created.start();
+		return created;
+	}
+
+	/** No replica is in sync with a master that has just been promoted. */
+	private InSyncReplicas replicasOf(MasterConfiguration master) {
+		Replicas known = this.replicas;
+		int count = this.witnesses.initialReplicas();
+		if (known != null) {
+			count = master.isFailoverFrom(known.master()) ? 0 : known.inSync().count();
+		}
+		InSyncReplicas inSync = new InSyncReplicas(count);
+		this.replicas = new Replicas(master, inSync);
+		return inSync;
+	}
+
+	private record Replicas(MasterConfiguration master, InSyncReplicas inSync) {
+	}
+
+}
