@@ -70,6 +70,7 @@ class ClusterConfirmationTests {
 
 	@Test
 	void isolatedMasterGrantsAndRenewsNothingUntilPartitionHeals() {
+		awaitKnownReplica();
 		RenewRequest renewal = connectAndAcquire();
 		this.otherMasters.forEach(RedisServer::pause);
 		// As behind a firewall that resets connections, the master sees its replica
@@ -83,6 +84,7 @@ class ClusterConfirmationTests {
 
 	@Test
 	void hangingReplicaIsExcusedAndAwaitedAgainOnceItIsBack(CapturedOutput output) {
+		awaitKnownReplica();
 		RenewRequest renewal = connectAndAcquire();
 		assertThat(this.replica.cli("DBSIZE")).as("the lock and its fence").isEqualTo("2");
 		this.replica.pause();
@@ -98,6 +100,7 @@ class ClusterConfirmationTests {
 	/** The replica is running, so only the other masters can tell who is cut off. */
 	@Test
 	void disconnectedReplicaIsExcusedOnceOtherMastersHaveHeardMaster() {
+		awaitKnownReplica();
 		connectAndAcquire();
 		this.master.cli("ACL", "SETUSER", "default", "-psync", "-sync");
 		this.master.cli("CLIENT", "KILL", "TYPE", "replica");
@@ -127,6 +130,14 @@ class ClusterConfirmationTests {
 		connectAndAcquire();
 		acquire(1);
 		await().untilAsserted(() -> assertThat(output).containsOnlyOnce("cannot confirm locks"));
+	}
+
+	/** The client may take its first topology from any node. */
+	private void awaitKnownReplica() {
+		String masterId = this.master.cli("CLUSTER", "MYID");
+		for (RedisServer node : this.cluster.servers()) {
+			await().ignoreExceptions().until(() -> !node.cli("CLUSTER", "REPLICAS", masterId).isEmpty());
+		}
 	}
 
 	private RenewRequest connectAndAcquire() {
