@@ -31,7 +31,7 @@ final class RowOperation {
 
 	/**
 	 * A longer attempt loses its conflicts with the shorter ones of other instances. With
-	 * 400 waiters for a semaphore, this limit cut the longest wait from 41 s to 18 s.
+	 * 400 waiters for a semaphore, this limit roughly halves the longest wait.
 	 */
 	private static final int MAX_COMMANDS_PER_ATTEMPT = 25;
 
