@@ -60,7 +60,6 @@ class JavaSnippetTests {
 				record Order(long id) { void markShipped() { } }
 				record Receipt(long id) { }
 				interface Store {
-					void save(Order order, long fencingToken);
 					Receipt pay(Order order);
 					Mono<Receipt> payLater(Order order);
 					void ship(long id);
