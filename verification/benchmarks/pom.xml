@@ -18,8 +18,7 @@
 		<maven.install.skip>true</maven.install.skip>
 		<maven.deploy.skip>true</maven.deploy.skip>
 
-		<jmh.version>1.37</jmh.version>
-		<redisson.version>4.7.0</redisson.version>
+		<redisson.version>4.8.0</redisson.version>
 		<shedlock.version>7.10.1</shedlock.version>
 	</properties>
 
@@ -34,21 +33,15 @@
 			<artifactId>dlock-spring-boot-starter-jdbc</artifactId>
 			<version>${project.version}</version>
 		</dependency>
-		<!-- The TCP proxy of the fault tests, which adds the network delay. -->
+		<!-- The database servers, and the TCP proxy that adds the network delay. -->
 		<dependency>
 			<groupId>io.dlock</groupId>
 			<artifactId>dlock-fixtures</artifactId>
 			<version>${project.version}</version>
-			<exclusions>
-				<exclusion>
-					<groupId>*</groupId>
-					<artifactId>*</artifactId>
-				</exclusion>
-			</exclusions>
 		</dependency>
 		<dependency>
 			<groupId>org.springframework.boot</groupId>
-			<artifactId>spring-boot-starter-jdbc</artifactId>
+			<artifactId>spring-boot-starter-data-jpa</artifactId>
 		</dependency>
 		<dependency>
 			<groupId>org.postgresql</groupId>
@@ -59,9 +52,8 @@
 			<artifactId>mariadb-java-client</artifactId>
 		</dependency>
 		<dependency>
-			<groupId>org.openjdk.jmh</groupId>
-			<artifactId>jmh-core</artifactId>
-			<version>${jmh.version}</version>
+			<groupId>com.mysql</groupId>
+			<artifactId>mysql-connector-j</artifactId>
 		</dependency>
 
 		<!-- The libraries that dlock is compared with. -->
@@ -93,27 +85,13 @@
 	<build>
 		<finalName>benchmarks</finalName>
 		<plugins>
-			<plugin>
-				<groupId>org.apache.maven.plugins</groupId>
-				<artifactId>maven-compiler-plugin</artifactId>
-				<configuration>
-					<annotationProcessorPaths combine.children="append">
-						<path>
-							<groupId>org.openjdk.jmh</groupId>
-							<artifactId>jmh-generator-annprocess</artifactId>
-							<version>${jmh.version}</version>
-						</path>
-					</annotationProcessorPaths>
-				</configuration>
-			</plugin>
-			<!-- "java -jar" finds the dependencies next to the jar. -->
+			<!-- The JVM finds the dependencies next to the jar. -->
 			<plugin>
 				<groupId>org.apache.maven.plugins</groupId>
 				<artifactId>maven-jar-plugin</artifactId>
 				<configuration>
 					<archive>
 						<manifest>
-							<mainClass>org.openjdk.jmh.Main</mainClass>
 							<addClasspath>true</addClasspath>
 							<classpathPrefix>lib/</classpathPrefix>
 						</manifest>

@@ -1,7 +1,6 @@
 package io.dlock.benchmarks;
 
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -9,13 +8,11 @@ import io.dlock.testing.PortAllocator;
 import io.lettuce.core.cluster.SlotHash;
 import org.redisson.config.Config;
 
-import org.springframework.context.ConfigurableApplicationContext;
-
 /**
  * A Redis Cluster of three masters with one replica each. The network delay applies
  * between the clients and the masters, and to replication.
  */
-final class ClusterDeployment implements ReplicatedDeployment {
+final class ClusterDeployment implements RedisDeployment {
 
 	private static final int MASTERS = 3;
 
@@ -35,7 +32,7 @@ final class ClusterDeployment implements ReplicatedDeployment {
 			String port = Integer.toString(node.port());
 			node.execute("CONFIG", "SET", "cluster-announce-port", port, "cluster-announce-ip", "127.0.0.1");
 			node.execute("CLUSTER", "SET-CONFIG-EPOCH", Integer.toString(i + 1));
-			master().execute("CLUSTER", "MEET", "127.0.0.1", port, busPort);
+			this.nodes.get(0).execute("CLUSTER", "MEET", "127.0.0.1", port, busPort);
 		}
 		for (int i = 0; i < MASTERS; i++) {
 			assignSlots(i);
@@ -63,15 +60,18 @@ final class ClusterDeployment implements ReplicatedDeployment {
 	}
 
 	@Override
-	public RedisServer master() {
-		return this.nodes.get(0);
+	public List<RedisServer> masters() {
+		return this.nodes.subList(0, MASTERS);
 	}
 
 	@Override
-	public ConfigurableApplicationContext startDlock(Map<String, Object> settings) {
-		Map<String, Object> properties = new HashMap<>(settings);
-		properties.put("dlock.cluster.nodes", "127.0.0.1:" + master().port());
-		return Library.startDlock(properties);
+	public int replicas() {
+		return 1;
+	}
+
+	@Override
+	public Map<String, Object> properties() {
+		return Map.of("dlock.store", "redis", "dlock.cluster.nodes", "127.0.0.1:" + master().port());
 	}
 
 	@Override

@@ -47,6 +47,11 @@ final class NetworkDelay implements AutoCloseable {
 		return this.proxy.port();
 	}
 
+	/** Returns the number of requests so far. Pipelined requests may count as one. */
+	long requests() {
+		return this.proxy.commands().reads();
+	}
+
 	void setEnabled(boolean enabled) {
 		setDelay(this.proxy, enabled ? this.oneWay : Duration.ZERO);
 	}

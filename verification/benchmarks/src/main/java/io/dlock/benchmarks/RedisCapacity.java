@@ -3,23 +3,23 @@ package io.dlock.benchmarks;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 
 import io.dlock.benchmarks.RequestLoad.Result;
 
 /**
- * Measures what idle instances and a {@link RequestLoad} cost a Redis server, for the
- * section on capacity in the Redis guide. The server uses the append-only file, as that
- * guide recommends.
+ * Measures what idle instances, a {@link RequestLoad} and held locks cost a Redis server.
+ * The server uses the append-only file, as the Redis guide recommends.
  */
 public final class RedisCapacity {
 
 	private static final int IDLE_INSTANCES = 20;
 
-	private static final Duration MEASUREMENT = Duration.ofSeconds(30);
+	private static final Duration MEASUREMENT = Duration.ofSeconds(10);
 
-	/** How long {@code grant.lua} keeps a fence key. */
-	private static final Duration FENCE_TTL = Library.TTL.multipliedBy(20).plusMinutes(1);
+	private static final int HELD_LOCKS = 13_000;
 
 	private RedisCapacity() {
 	}
@@ -29,19 +29,26 @@ public final class RedisCapacity {
 	 * @param args ignored
 	 */
 	public static void main(String[] args) throws Exception {
-		try (RedisServer redis = new RedisServer(0, "--appendonly", "yes")) {
+		try (StandaloneDeployment redis = new StandaloneDeployment(0, "--appendonly", "yes")) {
 			measureIdleInstances(redis);
-			measureLoad(redis);
+			try (LockClient dlock = redis.connectDlock(Map.of()); LockClient redisson = redis.connectRedisson()) {
+				measureLoad(redis.master(), dlock);
+				for (String phase : List.of("Warm-up", "Measurement")) {
+					measureRenewals(phase + ", dlock", redis.master(), dlock);
+					measureRenewals(phase + ", Redisson", redis.master(), redisson);
+				}
+			}
 		}
 	}
 
-	private static void measureIdleInstances(RedisServer redis) throws Exception {
+	private static void measureIdleInstances(RedisDeployment deployment) throws Exception {
+		RedisServer redis = deployment.master();
 		ServerUsage without = ServerUsage.measure(redis, MEASUREMENT);
 		double bytesWithout = redis.info("used_memory");
 		List<LockClient> instances = new ArrayList<>();
 		try {
 			while (instances.size() < IDLE_INSTANCES) {
-				instances.add(Library.DLOCK.connect(redis.port()));
+				instances.add(deployment.connectDlock(Map.of()));
 			}
 			TimeUnit.SECONDS.sleep(5); // Instances connect in the background.
 			ServerUsage with = ServerUsage.measure(redis, MEASUREMENT);
@@ -56,16 +63,26 @@ public final class RedisCapacity {
 		}
 	}
 
-	private static void measureLoad(RedisServer redis) throws Exception {
-		try (LockClient client = Library.DLOCK.connect(redis.port()); RequestLoad load = new RequestLoad(redis)) {
+	/** Ends before the first fence key expires, so each cycle leaves one key. */
+	private static void measureLoad(RedisServer redis, LockClient client) throws Exception {
+		try (RequestLoad load = new RequestLoad(redis)) {
 			double bytesBefore = redis.info("used_memory");
-			// Reaches the steady state, in which fence keys expire as fast as they
-			// appear.
-			load.run(client, FENCE_TTL.plus(MEASUREMENT), Duration.ofMillis(1));
-			print("Steady load", load.run(client, MEASUREMENT, Duration.ofMillis(1)));
-			System.out.printf("Fence keys: %.0f MB%n", (redis.info("used_memory") - bytesBefore) / 1e6);
+			long cycles = load.saturate(client, MEASUREMENT).cycles();
+			System.out.printf("Fence keys: %.0f bytes each%n", (redis.info("used_memory") - bytesBefore) / cycles);
 			print("Saturation", load.saturate(client, MEASUREMENT));
+			print("Steady load", load.run(client, MEASUREMENT, Duration.ofMillis(1)));
 		}
+		redis.execute("FLUSHALL"); // Expiring fence keys would count as renewals.
+	}
+
+	private static void measureRenewals(String title, RedisServer redis, LockClient client) throws Exception {
+		List<String> keys = IntStream.range(0, HELD_LOCKS).mapToObj((i) -> "item:" + i).toList();
+		keys.forEach(client::lock);
+		double clientCpu = ClientCpu.seconds();
+		ServerUsage usage = ServerUsage.measure(redis, MEASUREMENT);
+		System.out.printf("%s, %,d held locks: %.0f millicores in the client, %.0f in Redis%n", title, HELD_LOCKS,
+				1000 * (ClientCpu.seconds() - clientCpu) / MEASUREMENT.toSeconds(), 1000 * usage.cores());
+		keys.forEach(client::unlock);
 	}
 
 	private static void print(String title, Result result) {

@@ -75,6 +75,11 @@ final class RedisServer implements AutoCloseable {
 		}
 	}
 
+	/** Returns the number of requests that have passed the network delay. */
+	long requests() {
+		return (this.delay != null) ? this.delay.requests() : 0;
+	}
+
 	/** Returns a numeric field of the server's {@code INFO}. */
 	double info(String field) throws IOException {
 		return execute("INFO").lines()
@@ -94,10 +99,6 @@ final class RedisServer implements AutoCloseable {
 	/** Returns the CPU time that the server has used, including time in the kernel. */
 	double cpuSeconds() throws IOException {
 		return info("used_cpu_user") + info("used_cpu_sys");
-	}
-
-	ProcessHandle process() {
-		return this.process.toHandle();
 	}
 
 	@Override

@@ -1,10 +1,7 @@
 package io.dlock.benchmarks;
 
-import java.lang.management.ManagementFactory;
-import java.lang.management.ThreadMXBean;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
@@ -41,7 +38,6 @@ final class RequestLoad implements AutoCloseable {
 	Result run(LockClient client, Duration duration, Duration interval) throws Exception {
 		long firstOrderId = this.orderIds.get();
 		double redisCpu = this.redis.cpuSeconds();
-		double clientCpu = clientCpuSeconds();
 		long start = System.nanoTime();
 		List<Callable<Void>> callers = new ArrayList<>();
 		for (int i = 0; i < THREADS; i++) {
@@ -55,7 +51,7 @@ final class RequestLoad implements AutoCloseable {
 			caller.get();
 		}
 		return new Result(this.orderIds.get() - firstOrderId, (System.nanoTime() - start) / 1e9,
-				clientCpuSeconds() - clientCpu, this.redis.cpuSeconds() - redisCpu);
+				this.redis.cpuSeconds() - redisCpu);
 	}
 
 	private void callUntil(long end, LockClient client, long firstCall, Duration period) throws Exception {
@@ -67,32 +63,16 @@ final class RequestLoad implements AutoCloseable {
 		}
 	}
 
-	/**
-	 * Returns the CPU time of this JVM, without that of the proxy that adds the delay.
-	 */
-	private static double clientCpuSeconds() {
-		ThreadMXBean bean = ManagementFactory.getThreadMXBean();
-		long proxyNanos = Arrays.stream(bean.getThreadInfo(bean.getAllThreadIds()))
-			.filter((thread) -> thread != null && thread.getThreadName().startsWith("proxy-"))
-			.mapToLong((thread) -> bean.getThreadCpuTime(thread.getThreadId()))
-			.sum();
-		return (ProcessHandle.current().info().totalCpuDuration().orElseThrow().toNanos() - proxyNanos) / 1e9;
-	}
-
 	@Override
 	public void close() {
 		this.threads.shutdown();
 	}
 
 	/** The number of cycles in a run, and the time that they took. */
-	record Result(long cycles, double seconds, double clientCpuSeconds, double redisCpuSeconds) {
+	record Result(long cycles, double seconds, double redisCpuSeconds) {
 
 		double cyclesPerSecond() {
 			return this.cycles / this.seconds;
-		}
-
-		double clientMicrosPerCycle() {
-			return 1e6 * this.clientCpuSeconds / this.cycles;
 		}
 
 		double redisMicrosPerCycle() {

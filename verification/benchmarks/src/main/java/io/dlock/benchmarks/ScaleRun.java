@@ -51,15 +51,15 @@ public final class ScaleRun {
 	 */
 	public static void main(String[] args) throws Exception {
 		Assert.isTrue(args.length == 3,
-				"Usage: burst|hold|group|transaction redis|sentinel|<JDBC URL> <size>, or failover <instances> <size>");
+				"Usage: burst|hold|group|transaction redis|sentinel|postgres|mariadb|mysql <size>, or failover <instances> <size>");
 		String workload = args[0];
 		int size = Integer.parseInt(args[2]);
 		if (workload.equals("failover")) {
 			failOver(Integer.parseInt(args[1]), size);
 		}
 		else if (args[1].equals("redis")) {
-			try (RedisServer redis = new RedisServer(0)) {
-				run(workload, size, () -> Library.startDlock(redis.port()));
+			try (StandaloneDeployment redis = new StandaloneDeployment(0)) {
+				run(workload, size, redis::startDlock);
 			}
 		}
 		else if (args[1].equals("sentinel")) {
@@ -68,7 +68,9 @@ public final class ScaleRun {
 			}
 		}
 		else {
-			run(workload, size, () -> Library.startDlockOnDatabase(Map.of("spring.datasource.url", args[1])));
+			try (DatabaseDeployment database = new DatabaseDeployment(args[1], 0)) {
+				run(workload, size, database::startDlock);
+			}
 		}
 	}
 
@@ -160,7 +162,7 @@ public final class ScaleRun {
 	 * Waits until any lock that is no longer renewed has expired, and prints the losses.
 	 */
 	private void observe() throws InterruptedException {
-		TimeUnit.SECONDS.sleep(2 * Library.TTL.toSeconds());
+		TimeUnit.SECONDS.sleep(2 * Deployment.TTL.toSeconds());
 		this.fleet.printLosses();
 	}
 

@@ -3,6 +3,7 @@ package io.dlock.benchmarks;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 
@@ -17,11 +18,11 @@ public final class SentinelCapacity {
 
 	private static final int IDLE_INSTANCES = 4;
 
-	private static final Duration MEASUREMENT = Duration.ofSeconds(10);
+	private static final Duration MEASUREMENT = Duration.ofSeconds(5);
 
 	private static final Duration SLICE = Duration.ofSeconds(1);
 
-	private static final int SLICES = 9;
+	private static final int SLICES = 5;
 
 	private final SentinelDeployment redis;
 
@@ -45,7 +46,7 @@ public final class SentinelCapacity {
 				RequestLoad load = new RequestLoad(redis.master())) {
 			SentinelCapacity capacity = new SentinelCapacity(redis);
 			capacity.measureIdleInstances();
-			try (LockClient client = redis.connectDlock()) {
+			try (LockClient client = redis.connectDlock(Map.of())) {
 				capacity.measureLoad(load, client);
 				capacity.measureWithoutReplicas(load, client);
 			}
@@ -56,7 +57,7 @@ public final class SentinelCapacity {
 		List<LockClient> instances = new ArrayList<>();
 		try {
 			while (instances.size() < IDLE_INSTANCES) {
-				instances.add(this.redis.connectDlock());
+				instances.add(this.redis.connectDlock(Map.of()));
 			}
 			TimeUnit.SECONDS.sleep(5); // Instances connect in the background.
 			printIdle("master", this.redis.master(), this.unusedMaster);

@@ -1,7 +1,6 @@
 package io.dlock.benchmarks;
 
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -9,13 +8,11 @@ import java.util.concurrent.TimeUnit;
 
 import org.redisson.config.Config;
 
-import org.springframework.context.ConfigurableApplicationContext;
-
 /**
  * A master with two replicas and three sentinels. The network delay applies between the
  * clients and the master, between the clients and the sentinels, and to replication.
  */
-final class SentinelDeployment implements ReplicatedDeployment {
+final class SentinelDeployment implements RedisDeployment {
 
 	private static final String MASTER_NAME = "mymaster";
 
@@ -78,24 +75,23 @@ final class SentinelDeployment implements ReplicatedDeployment {
 	}
 
 	@Override
-	public RedisServer master() {
-		return this.master;
+	public List<RedisServer> masters() {
+		return List.of(this.master);
+	}
+
+	@Override
+	public int replicas() {
+		return REPLICAS;
 	}
 
 	RedisServer firstSentinel() {
 		return this.sentinels.get(0);
 	}
 
-	ConfigurableApplicationContext startDlock() {
-		return startDlock(Map.of());
-	}
-
 	@Override
-	public ConfigurableApplicationContext startDlock(Map<String, Object> settings) {
-		Map<String, Object> properties = new HashMap<>(settings);
-		properties.put("dlock.sentinel.master", MASTER_NAME);
-		properties.put("dlock.sentinel.nodes", String.join(",", sentinelAddresses()));
-		return Library.startDlock(properties);
+	public Map<String, Object> properties() {
+		return Map.of("dlock.store", "redis", "dlock.sentinel.master", MASTER_NAME, "dlock.sentinel.nodes",
+				String.join(",", sentinelAddresses()));
 	}
 
 	@Override

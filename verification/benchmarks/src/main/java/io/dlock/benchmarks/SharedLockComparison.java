@@ -23,8 +23,6 @@ import org.springframework.context.ConfigurableApplicationContext;
 
 /**
  * Compares the semaphores and read-write locks of dlock and Redisson, and prints a table.
- * It does not use JMH, which can report neither utilisation nor a wait that outlasts an
- * iteration.
  */
 public final class SharedLockComparison {
 
@@ -39,14 +37,13 @@ public final class SharedLockComparison {
 
 	/**
 	 * Runs the comparison.
-	 * @param args optionally, the duration of each measurement in seconds, and the
-	 * network delay per round trip in microseconds
+	 * @param args optionally, the duration of each measurement in seconds
 	 */
 	public static void main(String[] args) throws IOException, InterruptedException, ExecutionException {
-		Duration duration = Duration.ofSeconds((args.length > 0) ? Long.parseLong(args[0]) : 12);
-		try (RedisServer redis = new RedisServer((args.length > 1) ? Integer.parseInt(args[1]) : 0);
-				Instance first = new Instance(redis.port());
-				Instance second = new Instance(redis.port())) {
+		Duration duration = Duration.ofSeconds((args.length > 0) ? Long.parseLong(args[0]) : 6);
+		try (StandaloneDeployment redis = new StandaloneDeployment(Integer.getInteger("delayMicros", 1000));
+				Instance first = new Instance(redis);
+				Instance second = new Instance(redis)) {
 			List<Instance> instances = List.of(first, second);
 			List<Library> libraries = List.of(Library.DLOCK, Library.REDISSON);
 			for (Library library : libraries) { // Warms up the JIT compiler.
@@ -105,7 +102,7 @@ public final class SharedLockComparison {
 		String utilisation = (scenario.workMillis() > 0)
 				? "%.1f%%".formatted(100 * measurement.utilisation(scenario.capacity())) : "";
 		for (Role role : scenario.roles().stream().distinct().toList()) {
-			System.out.printf("| %s | %s | %d%s | %,.1f | %s | %,d ms |%n", scenario.title(), library.title,
+			System.out.printf("| %s | %s | %d%s | %,.1f | %s | %,d ms |%n", scenario.title(), library,
 					scenario.roles().stream().filter(role::equals).count(), role.suffix,
 					measurement.callsPerSecond(role), utilisation, measurement.longestWait(role).toMillis());
 		}
@@ -190,6 +187,12 @@ public final class SharedLockComparison {
 
 	}
 
+	private enum Library {
+
+		DLOCK, REDISSON
+
+	}
+
 	/** A semaphore, or one side of a read-write lock. */
 	private interface Guard {
 
@@ -207,8 +210,8 @@ public final class SharedLockComparison {
 	/** An application instance, with a separate client for each library. */
 	private record Instance(ConfigurableApplicationContext dlock, RedissonClient redisson) implements AutoCloseable {
 
-		Instance(int port) {
-			this(Library.startDlock(port), Library.startRedisson(port));
+		Instance(RedisDeployment redis) {
+			this(redis.startDlock(), redis.startRedisson());
 		}
 
 		Guard guard(Library library, Scenario scenario, Role role) {
@@ -227,7 +230,7 @@ public final class SharedLockComparison {
 			RPermitExpirableSemaphore semaphore = this.redisson.getPermitExpirableSemaphore(key);
 			semaphore.trySetPermits(permits);
 			return () -> {
-				String permit = semaphore.acquire(Library.TTL.toMillis(), TimeUnit.MILLISECONDS);
+				String permit = semaphore.acquire(Deployment.TTL.toMillis(), TimeUnit.MILLISECONDS);
 				return () -> semaphore.release(permit);
 			};
 		}

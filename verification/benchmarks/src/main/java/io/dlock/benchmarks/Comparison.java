@@ -1,0 +1,277 @@
+package io.dlock.benchmarks;
+
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiConsumer;
+import java.util.function.IntConsumer;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.util.Assert;
+
+/**
+ * Times dlock's interfaces on one store, beside other libraries and the bare round trips.
+ * If the system property {@code baseline} contains the class path of another build of
+ * dlock, that build is measured as well.
+ */
+public final class Comparison implements AutoCloseable {
+
+	private static final int DELAY_MICROS = Integer.getInteger("delayMicros", 1000);
+
+	private static final int ROUNDS = Integer.getInteger("rounds", 7);
+
+	private static final int MAX_THREADS = 37;
+
+	private static final int MAX_KEYS = 700;
+
+	private final Deployment store;
+
+	private final DatabaseDeployment database;
+
+	/** The application class of each build, by the suffix of its rows. */
+	private final Map<String, Class<?>> builds = new LinkedHashMap<>();
+
+	/** Closes the clients and applications of the current section. */
+	private final Deque<Runnable> cleanup = new ArrayDeque<>();
+
+	/** Starts at ten digits, so that all keys have the same length. */
+	private final AtomicLong ids = new AtomicLong(1_000_000_000);
+
+	private Comparison(Deployment store, DatabaseDeployment database) throws Exception {
+		this.store = store;
+		this.database = database;
+		this.builds.put("", MeasuredApplication.class);
+		String baseline = System.getProperty("baseline", "");
+		if (!baseline.isEmpty()) {
+			this.builds.put(" (baseline)",
+					new BaselineClassLoader(baseline).loadClass(MeasuredApplication.class.getName()));
+		}
+		database.execute("CREATE TABLE account (id INT PRIMARY KEY, balance BIGINT NOT NULL)");
+		database.execute(IntStream.range(0, MAX_KEYS)
+			.mapToObj((id) -> "(" + id + ", 0)")
+			.collect(Collectors.joining(", ", "INSERT INTO account VALUES ", "")));
+	}
+
+	/**
+	 * Runs the comparison.
+	 * @param args the store, the application's database, and the sections to run
+	 */
+	public static void main(String[] args) throws Exception {
+		Assert.isTrue(args.length > 2, "Usage: redis|sentinel|cluster|jdbc postgres|mariadb|mysql "
+				+ "interfaces|threads|handover|fencing|large|jpa...");
+		try (DatabaseDeployment database = new DatabaseDeployment(args[1], DELAY_MICROS);
+				Deployment redis = args[0].equals("jdbc") ? null : startRedis(args[0]);
+				Comparison comparison = new Comparison((redis != null) ? redis : database, database)) {
+			for (String section : List.of(args).subList(2, args.length)) {
+				switch (section) {
+					case "interfaces" -> comparison.compareInterfaces();
+					case "threads" -> comparison.compareThreads();
+					case "handover" -> comparison.compareHandovers();
+					case "fencing" -> comparison.compareFencing(false, 1, 23);
+					case "large" -> comparison.compareFencing(false, MAX_KEYS);
+					case "jpa" -> comparison.compareFencing(true, 1, 23, 170);
+					default -> throw new IllegalArgumentException("Unknown section '" + section + "'");
+				}
+				comparison.close();
+			}
+		}
+	}
+
+	private static Deployment startRedis(String kind) throws Exception {
+		return switch (kind) {
+			case "redis" -> new StandaloneDeployment(DELAY_MICROS);
+			case "sentinel" -> new SentinelDeployment(DELAY_MICROS);
+			case "cluster" -> new ClusterDeployment(DELAY_MICROS);
+			default -> throw new IllegalArgumentException("Unknown store '" + kind + "'");
+		};
+	}
+
+	/** One thread acquires and releases a new key, with and without a transaction. */
+	private void compareInterfaces() throws Exception {
+		Table plain = new Table("No transaction", 1, Duration.ofMillis(60));
+		Table transactional = new Table("Transaction", 1, Duration.ofMillis(80));
+		Map<String, Instance> instances = startBuilds(false, Map.of());
+		IntConsumer transaction = instances.values().iterator().next().transaction();
+		transactional.add("No lock", transaction::accept);
+		connectPeers().forEach((name, peer) -> {
+			plain.add(name, (thread) -> peer.run(newKey(), Comparison::noWork));
+			transactional.add(name, (thread) -> peer.run(newKey(), () -> transaction.accept(thread)));
+		});
+		instances.forEach((build, instance) -> {
+			instance.<String, Runnable>calls("interfaces").forEach((name, call) -> {
+				plain.add(name + build, (thread) -> call.accept(newKey(), Comparison::noWork));
+				transactional.add(name + build, (thread) -> call.accept(newKey(), instance.work(thread)));
+			});
+			instance.<String, Runnable>calls("reactiveInterfaces")
+				.forEach(
+						(name, call) -> plain.add(name + build, (thread) -> call.accept(newKey(), Comparison::noWork)));
+		});
+		run(plain);
+		run(transactional);
+	}
+
+	/** Several threads use new keys, or compete for one key. */
+	private void compareThreads() throws Exception {
+		Map<String, Instance> instances = startBuilds(false, Map.of());
+		Map<String, LockClient> peers = connectPeers();
+		peers.remove(Deployment.BARE); // A WAIT would block the other threads' commands.
+		for (int threads : List.of(MAX_THREADS, 7)) {
+			boolean oneKey = threads < MAX_THREADS;
+			Supplier<String> keys = oneKey ? () -> "orders" : this::newKey;
+			Table table = new Table(threads + " threads, " + (oneKey ? "one key" : "new keys"), threads,
+					Duration.ofMillis(oneKey ? 150 : 400));
+			instances.forEach((build, instance) -> {
+				BiConsumer<String, Runnable> call = instance.call("@WithLock");
+				table.add("@WithLock" + build, (thread) -> call.accept(keys.get(), Comparison::noWork));
+				table.add("@WithLock, transaction" + build, (thread) -> call.accept(keys.get(), instance.work(thread)));
+			});
+			peers.forEach((name, peer) -> {
+				if (!oneKey || peer.canWait()) {
+					table.add(name, (thread) -> peer.run(keys.get(), Comparison::noWork));
+				}
+			});
+			run(table);
+		}
+	}
+
+	/** Times a lock from the end of one instance's work to the start of another's. */
+	private void compareHandovers() throws Exception {
+		Table table = new Table("Handover", 1, Duration.ofMillis(250));
+		ExecutorService executor = Executors.newSingleThreadExecutor();
+		this.cleanup.push(executor::shutdownNow);
+		Map<String, Instance> waiters = startBuilds(false, Map.of());
+		startBuilds(false, Map.of()).forEach((build, holder) -> table.addSelfTimed("lock()" + build,
+				handover(holder.call("lock()"), Objects.requireNonNull(waiters.get(build)).call("lock()"), executor)));
+		Map<String, LockClient> waitingPeers = connectPeers();
+		connectPeers().forEach((name, holder) -> {
+			if (holder.canWait()) {
+				table.addSelfTimed(name,
+						handover(holder::run, Objects.requireNonNull(waitingPeers.get(name))::run, executor));
+			}
+		});
+		run(table);
+	}
+
+	private Table.SelfTimedCall handover(BiConsumer<String, Runnable> holder, BiConsumer<String, Runnable> waiter,
+			ExecutorService executor) {
+		String key = newKey();
+		return (thread) -> {
+			AtomicLong releasedAt = new AtomicLong();
+			AtomicLong acquiredAt = new AtomicLong();
+			FutureTask<?> waiting = new FutureTask<>(() -> waiter.accept(key, () -> acquiredAt.set(System.nanoTime())),
+					true);
+			holder.accept(key, () -> {
+				executor.execute(waiting);
+				// A fixed time would always end in the same phase of a waiter's polls.
+				long end = System.nanoTime() + ThreadLocalRandom.current().nextLong(15_000_000, 45_000_000);
+				while (System.nanoTime() - end < 0) {
+					LockSupport.parkNanos(end - System.nanoTime());
+				}
+				releasedAt.set(System.nanoTime());
+			});
+			waiting.get();
+			return acquiredAt.get() - releasedAt.get();
+		};
+	}
+
+	/**
+	 * One transaction runs under several keys, with each kind of fencing. It updates one
+	 * row with JDBC, and an entity for each key with JPA.
+	 */
+	private void compareFencing(boolean jpa, int... sizes) throws Exception {
+		Map<String, Instance> instances = new LinkedHashMap<>();
+		startBuilds(jpa, Map.of()).forEach((build, instance) -> instances.put(", default" + build, instance));
+		if (this.store instanceof RedisDeployment) {
+			startBuilds(jpa, Map.of("dlock.fence.table", "dlock_fence"))
+				.forEach((build, instance) -> instances.put(", fence table" + build, instance));
+		}
+		for (int size : sizes) {
+			Table table = new Table((jpa ? "JPA" : "JDBC") + " transaction, keys: " + size, 1, Duration.ofMillis(150));
+			instances.forEach((variant, instance) -> {
+				// Each lock refreshes the entities that were loaded under earlier ones.
+				IntConsumer work = (index) -> {
+					if (jpa || index == 0) {
+						instance.transaction().accept(index);
+					}
+				};
+				Map<String, BiConsumer<List<String>, IntConsumer>> calls = instance.calls("groupInterfaces");
+				calls.forEach((name, call) -> table.add(name + variant,
+						(thread) -> call.accept(Stream.generate(this::newKey).limit(size).toList(), work)));
+			});
+			table.run(this.store, this.database, (size > 100) ? 3 : ROUNDS);
+		}
+	}
+
+	private void run(Table table) throws Exception {
+		table.run(this.store, this.database, ROUNDS);
+	}
+
+	private static void noWork() {
+	}
+
+	private String newKey() {
+		return "order:" + this.ids.getAndIncrement();
+	}
+
+	private Map<String, Instance> startBuilds(boolean jpa, Map<String, Object> settings) {
+		Map<String, Instance> instances = new LinkedHashMap<>();
+		this.builds.forEach((build, source) -> {
+			ConfigurableApplicationContext context = new ApplicationBuilder(source).with(this.database.properties())
+				.with(this.store.properties())
+				.with(Map.of("benchmark.name", this.ids.getAndIncrement()))
+				.with(settings)
+				.withJpa(jpa)
+				.start();
+			this.cleanup.push(context::close);
+			instances.put(build, new Instance(context, context.getBean("transaction", IntConsumer.class)));
+		});
+		return instances;
+	}
+
+	private Map<String, LockClient> connectPeers() {
+		Map<String, LockClient> peers = new LinkedHashMap<>();
+		this.store.peers().forEach((name, connector) -> peers.put(name, connector.get()));
+		peers.values().forEach((peer) -> this.cleanup.push(peer::close));
+		return peers;
+	}
+
+	@Override
+	public void close() {
+		while (!this.cleanup.isEmpty()) {
+			this.cleanup.pop().run();
+		}
+	}
+
+	/** A running {@link MeasuredApplication}. */
+	private record Instance(ConfigurableApplicationContext context, IntConsumer transaction) {
+
+		@SuppressWarnings("unchecked")
+		<K, W> Map<String, BiConsumer<K, W>> calls(String bean) {
+			return this.context.getBean(bean, Map.class);
+		}
+
+		BiConsumer<String, Runnable> call(String name) {
+			return Objects.requireNonNull(this.<String, Runnable>calls("interfaces").get(name));
+		}
+
+		Runnable work(int thread) {
+			return () -> this.transaction.accept(thread);
+		}
+
+	}
+
+}
