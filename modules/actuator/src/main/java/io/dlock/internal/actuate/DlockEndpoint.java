@@ -8,8 +8,6 @@ import java.util.function.Supplier;
 
 import io.dlock.LockException;
 import io.dlock.LockHolder;
-import io.dlock.internal.actuate.DashboardDescriptor.CurrentLocksDescriptor;
-import io.dlock.internal.actuate.DlockEndpoint.WorkersDescriptor.WorkerDescriptor;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.history.ExecutionRecord.State;
 import io.dlock.internal.job.history.JobCancellation;
@@ -51,7 +49,7 @@ public class DlockEndpoint {
 	 */
 	public static final String ID = "dlock";
 
-	private static final int MAX_LOCKS = 500;
+	static final int MAX_LOCKS = 500;
 
 	private static final Logger logger = LoggerFactory.getLogger(DlockEndpoint.class);
 
@@ -60,8 +58,6 @@ public class DlockEndpoint {
 	private final JobOperations jobs;
 
 	private final WorkerSupervisor workers;
-
-	private final DashboardLockReader dashboardLocks;
 
 	/**
 	 * Creates an endpoint.
@@ -73,7 +69,6 @@ public class DlockEndpoint {
 		this.registry = registry;
 		this.jobs = jobs;
 		this.workers = workers;
-		this.dashboardLocks = new DashboardLockReader(registry, MAX_LOCKS);
 	}
 
 	/**
@@ -94,7 +89,7 @@ public class DlockEndpoint {
 		return LocksDescriptor.of(Blocking.join(this.registry.get().listLocks(cap(limit)).toCompletableFuture()));
 	}
 
-	private static int cap(@Nullable Integer limit) {
+	static int cap(@Nullable Integer limit) {
 		Assert.isTrue(limit == null || limit > 0, () -> "'limit' must be positive but was %s".formatted(limit));
 		return (limit != null) ? Math.min(limit, MAX_LOCKS) : MAX_LOCKS;
 	}
@@ -252,26 +247,8 @@ public class DlockEndpoint {
 		return WorkersDescriptor.of(this.workers.describe(this.registry.get()));
 	}
 
-	/**
-	 * Describes everything that the dashboard shows.
-	 * @param search the text in the dashboard's search field
-	 * @param limit the number of locks that the dashboard shows
-	 */
-	DashboardDescriptor dashboard(String search, @Nullable Integer limit) {
-		JobsDescriptor jobs = jobs();
-		List<WorkerDescriptor> workers = workers().workers();
-		// Described after the jobs and workers, so that it includes an outage that they
-		// hit.
-		InstanceDescriptor instance = instance();
-		List<String> keys = new ArrayList<>(instance.elections().keySet());
-		workers.forEach((worker) -> keys.add(worker.key()));
-		for (JobDescriptor job : jobs.jobs()) {
-			if (job.running() && job.key() != null) {
-				keys.add(job.key());
-			}
-		}
-		CurrentLocksDescriptor locks = this.dashboardLocks.read(instance, keys, search, cap(limit));
-		return new DashboardDescriptor(instance, jobs.jobs(), jobs.unprotectedTasks(), workers, locks, Instant.now());
+	InternalRegistry registry() {
+		return this.registry.get();
 	}
 
 	/**

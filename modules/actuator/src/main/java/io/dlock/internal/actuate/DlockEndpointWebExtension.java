@@ -45,9 +45,12 @@ public abstract class DlockEndpointWebExtension {
 
 	private final Dashboard dashboard;
 
+	private final DashboardReader dashboardReader;
+
 	protected DlockEndpointWebExtension(DlockEndpoint delegate, Dashboard dashboard) {
 		this.delegate = delegate;
 		this.dashboard = dashboard;
+		this.dashboardReader = new DashboardReader(delegate);
 	}
 
 	protected Dashboard getDashboard() {
@@ -69,7 +72,7 @@ public abstract class DlockEndpointWebExtension {
 			case LOCKS -> (key != null) ? this.delegate.lock(key) : this.delegate.locks(parseLimit(limit));
 			case JOBS -> (name != null) ? this.delegate.job(name) : this.delegate.jobs();
 			case WORKERS -> this.delegate.workers();
-			case DASHBOARD -> this.delegate.dashboard((key != null) ? key : "", parseLimit(limit));
+			case DASHBOARD -> this.dashboardReader.read((key != null) ? key : "", parseLimit(limit));
 			default -> throw unknownResource(resource);
 		});
 	}
