@@ -7,7 +7,9 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 
 import javax.sql.DataSource;
@@ -219,7 +221,7 @@ class TableFormatTests {
 			String row = "SELECT * FROM %slocks WHERE id = ? AND acquired_at = '2100-01-01 00:00:00.000064%2$s'"
 				.formatted(prefix, utc) + " AND delete_after = '2100-01-02 00:00:00" + utc + "' AND NOT revoked";
 			try (Lease lease = registry.obtain("Zürich").acquire()) {
-				assertThat(sql.queryForMap(row, ROW_ID)).containsEntry("name", "Zürich")
+				assertThat(select(sql, row, ROW_ID)).containsEntry("name", "Zürich")
 					.containsEntry("token", lease.fencingToken())
 					.containsEntry("wait_queue", null)
 					.containsEntry("job_state", JOB_STATE)
@@ -227,18 +229,26 @@ class TableFormatTests {
 						.returns(registry.instanceId(), GrantId::instanceId));
 				transaction.executeWithoutResult((status) -> sql.execute("SELECT 1"));
 			}
-			assertThat(sql.queryForMap(row, ROW_ID)).containsEntry("holder", null).containsEntry("expires_at", null);
-			assertThat(sql.queryForMap("SELECT * FROM " + prefix + "fence")).containsEntry("id", ROW_ID)
+			assertThat(select(sql, row, ROW_ID)).containsEntry("holder", null).containsEntry("expires_at", null);
+			assertThat(select(sql, "SELECT * FROM " + prefix + "fence")).containsEntry("id", ROW_ID)
 				.containsEntry("token", 4102444800000064L)
 				.containsEntry("version", 6L);
 
 			registry.obtain("new").run(() -> transaction.executeWithoutResult((status) -> sql.execute("SELECT 1")));
-			assertThat(sql.queryForMap("SELECT l.* FROM %1$slocks l JOIN %1$sfence f".formatted(prefix)
-					+ " ON f.id = l.id AND f.token = l.token AND f.version = l.token WHERE l.name = 'new'"))
+			assertThat(select(sql,
+					"SELECT l.* FROM %1$slocks l JOIN %1$sfence f".formatted(prefix)
+							+ " ON f.id = l.id AND f.token = l.token AND f.version = l.token WHERE l.name = 'new'"))
 				.containsEntry("id", "11507a0e2f5e69d5dfa40a62a1bd7b6ee57e6bcd85c67c9b8431b36fff21c437")
 				.containsEntry("wait_queue", null)
 				.containsEntry("job_state", null);
 		}
+	}
+
+	/** Spring's map compares column names in the default locale. */
+	private static Map<String, Object> select(JdbcTemplate sql, String query, Object... arguments) {
+		Map<String, Object> row = new HashMap<>();
+		sql.queryForMap(query, arguments).forEach((column, value) -> row.put(column.toLowerCase(Locale.ROOT), value));
+		return row;
 	}
 
 	static class Transactions {
