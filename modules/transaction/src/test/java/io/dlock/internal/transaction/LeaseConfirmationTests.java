@@ -2,11 +2,14 @@ package io.dlock.internal.transaction;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 import io.dlock.Lease;
 import io.dlock.StaleLockException;
+import io.dlock.internal.core.TransactionalLease;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -22,10 +25,13 @@ import org.springframework.transaction.support.TransactionTemplate;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatException;
 import static org.awaitility.Awaitility.await;
+import static org.mockito.BDDMockito.given;
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.verify;
 
 /**
  * Tests for the confirmation that a commit without a fence table needs from the store.
- * The store is unavailable, so a commit that asks for one cannot complete.
+ * While the store is unavailable, a commit that asks for one cannot complete.
  */
 class LeaseConfirmationTests {
 
@@ -39,15 +45,16 @@ class LeaseConfirmationTests {
 
 	private final TransactionTemplate transaction = new TransactionTemplate();
 
+	private final SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofHours(1));
+
 	@BeforeEach
 	void start() {
 		this.jdbc.execute("CREATE TABLE payment (id INT)");
-		SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofHours(1));
-		binding.enableConfirmation();
+		this.binding.enableConfirmation();
 		JdbcTransactionManager manager = new JdbcTransactionManager(this.database);
-		binding.register(manager);
+		this.binding.register(manager);
 		this.transaction.setTransactionManager(manager);
-		this.locks.registry().setTransactionBinding(binding);
+		this.locks.registry().setTransactionBinding(this.binding);
 	}
 
 	@AfterEach
@@ -78,6 +85,22 @@ class LeaseConfirmationTests {
 		this.locks.advance(Duration.ofSeconds(10));
 		assertThatException().isThrownBy(payment::get).withCauseInstanceOf(StaleLockException.class);
 		assertThat(payments()).isZero();
+	}
+
+	@Test
+	void largeCommitRequestsEachConfirmationOnlyOnce() {
+		List<TransactionalLease> leases = IntStream.range(0, 500).mapToObj((i) -> mockLease("item:" + i)).toList();
+		this.binding.setThreadLeases(() -> leases, List::of, () -> 0);
+		this.transaction.executeWithoutResult((status) -> this.jdbc.update("INSERT INTO payment VALUES (1)"));
+		assertThat(payments()).isOne();
+		leases.forEach((lease) -> verify(lease).confirm());
+	}
+
+	private static TransactionalLease mockLease(String key) {
+		TransactionalLease lease = mock(TransactionalLease.class);
+		given(lease.key()).willReturn(key);
+		given(lease.confirm()).willReturn(CompletableFuture.completedFuture(null));
+		return lease;
 	}
 
 	private FutureTask<Boolean> startBlockedPayment() {
