@@ -69,6 +69,7 @@ final class DlockPropertiesValidator {
 	private void checkKeys() {
 		String advice = " " + ConfiguredName.CHANGE_ADVICE + ".";
 		String prefix = this.properties.keyPrefix();
+		throwIf(prefix.contains("${"), "key-prefix", prefix, UNRESOLVED_PLACEHOLDER);
 		throwIf(!prefix.matches("[^{}\\s\\p{C}]+"), "key-prefix", prefix,
 				"The prefix must not be empty or contain braces, whitespace or control characters. Use a value such as 'dlock:'.");
 		checkName("key-prefix", prefix, advice);

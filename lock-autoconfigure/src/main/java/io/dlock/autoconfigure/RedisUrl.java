@@ -25,7 +25,7 @@ record RedisUrl(boolean ssl, String host, @Nullable Integer port, @Nullable Inte
 		Matcher parts = URL.matcher(url);
 		if (!parts.matches()) {
 			throw invalid(url.contains("${") ? DlockPropertiesValidator.UNRESOLVED_PLACEHOLDER
-					: "The URL must have the form redis[s]://[[username:]password@]host[:port][/database], without a"
+					: "The URL must have the form redis[s]://[[username:]password@]host[:port][/database], without quotes or a"
 							+ " query. Percent-encode special characters in the username and the password.");
 		}
 		Integer port = number(parts.group("port"));

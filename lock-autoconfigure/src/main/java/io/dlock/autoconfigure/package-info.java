@@ -6,9 +6,9 @@
  * {@link io.dlock.autoconfigure.DlockAutoConfiguration} is the entry point. With Redis,
  * each of the following steps builds on the previous one:
  * <ol>
- * <li><b>Properties.</b> {@link io.dlock.autoconfigure.DlockProperties} binds and
- * validates {@code dlock.*}. The address is typically {@code dlock.host} and
- * {@code dlock.port}, or {@code dlock.sentinel.*}. A
+ * <li><b>Properties.</b> {@link io.dlock.autoconfigure.DlockProperties} binds
+ * {@code dlock.*}, and {@code DlockPropertiesValidator} validates the values. The address
+ * is typically {@code dlock.host} and {@code dlock.port}, or {@code dlock.sentinel.*}. A
  * {@link io.dlock.autoconfigure.DlockRedisConnectionDetails} bean takes precedence. If
  * neither is present, dlock uses the application's Redis connection settings.
  * <li><b>Connection factory.</b> {@code RedisConnectionConfiguration} creates the

@@ -1,5 +1,6 @@
 package io.dlock.autoconfigure;
 
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 
@@ -27,19 +28,44 @@ class MistypedAttributeTests {
 	@ValueSource(classes = { Lock.class, Permit.class, JobKey.class, JobName.class, Worker.class })
 	void strayCharactersInPlaceholderFailStartup(Class<?> bean) {
 		for (String region : List.of("eu ", "\"eu\"", "e\u200Bu")) {
-			assertRejected(bean, Map.of("region", region), "of property 'region'");
+			assertRejected(bean, Map.of("region", region), "of ${region}");
 		}
 	}
 
 	@Test
 	void strayCharactersInNestedPlaceholderFailStartup() {
-		assertRejected(Lock.class, Map.of("region", "${zone}-1", "zone", "eu "), "'zone' ends with a space");
+		assertRejected(Lock.class, Map.of("region", "${zone}-1", "zone", "eu "), "${zone} ends with a space");
+		assertRejected(Lock.class, Map.of("region", "${regions.${zone}:all}", "zone", "eu "),
+				"${zone} ends with a space");
 	}
 
 	@Test
 	void strayCharactersInLiteralTextFailStartup() {
 		assertRejected(TrailingSpace.class, Map.of(), "Key 'order:#{#p0} ' ends with a space");
 		assertRejected(QuotedName.class, Map.of(), "name '\"report\"' starts or ends with a quote");
+	}
+
+	@Test
+	void failureExplainsPropertiesFileInWrongEncoding() {
+		String region = new String("\u041C\u0438\u0440".getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
+		assertRejected(Lock.class, Map.of("region", region), "ISO-8859-1");
+	}
+
+	@Test
+	void strayCharactersInDefaultOfPlaceholderFailStartup() {
+		assertRejected(Lock.class, Map.of("region", "x-${zone: eu}"), "${zone: eu} starts with a space");
+		assertRejected(Lock.class, Map.of("region", "x-${zone:'eu'}"), "Remove the quotes");
+	}
+
+	@Test
+	void inlineCommentFailsStartup() {
+		assertRejected(Lock.class, Map.of("region", "eu # Europe"), "contains a comment");
+	}
+
+	@Test
+	void placeholderInExpressionMayContainQuotes() {
+		runner(Lock.class, Map.of("region", "#{${code}}", "code", "'eu'\n"))
+			.run((context) -> assertThat(context.getBean(Lock.class).run("7")).isEqualTo("eu:7"));
 	}
 
 	@Test
@@ -54,7 +80,7 @@ class MistypedAttributeTests {
 		runner(Lock.class, properties).run((context) -> assertThat(context).hasNotFailed());
 	}
 
-	/** The name has always been stored without them. */
+	/** The name is stored without them. */
 	@Test
 	void spacesAroundJobNameAreIgnored() {
 		runner(JobName.class, Map.of("region", " eu"))
@@ -62,7 +88,8 @@ class MistypedAttributeTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(strings = { "north east", "o'hare", "report 'daily'", "\u0645\u06CC\u200C\u0631\u0648\u0645" })
+	@ValueSource(strings = { "north east", "o'hare", "citt\u00C3\u00A0", "Zo\u00C3\u00AB", "report 'daily'",
+			"\u0645\u06CC\u200C\u0631\u0648\u0645" })
 	void intendedTextAndArgumentsAreKept(String region) {
 		runner(Lock.class, Map.of("region", region))
 			.run((context) -> assertThat(context.getBean(Lock.class).run("\"7\" ")).isEqualTo(region + ":\"7\" "));

@@ -66,6 +66,11 @@ class MistypedPropertyTests {
 	}
 
 	@Test
+	void unresolvedPlaceholderInKeyPrefixFailsStartup() {
+		with("dlock.key-prefix", "${NO_SHOP}:").run((context) -> assertFailure(context, "unresolved placeholder"));
+	}
+
+	@Test
 	void failureNamesInvisibleCharacter() {
 		with("dlock.leader-election.keys", "imports\u200B").run((context) -> assertFailure(context, "U+200B"));
 	}
@@ -88,7 +93,7 @@ class MistypedPropertyTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(strings = { "ttl=120", "ttl=900", "ttl=3600", "ttl=86400", "wait-timeout=+30", "command-timeout=120",
+	@ValueSource(strings = { "ttl=120", "ttl=900", "ttl=3600", "ttl=86400", "wait-timeout=+30", "command-timeout=300",
 			"jdbc.connection-lifetime=1800" })
 	void numberThatMayBeSecondsFailsStartup(String setting) {
 		new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class))

@@ -15,19 +15,20 @@ import org.springframework.boot.context.properties.source.InvalidConfigurationPr
  */
 public final class DurationUnitValidator implements BeanFactoryPostProcessor {
 
-	private static final long WEEK = 7 * 24 * 60 * 60;
+	private static final PlausibleSeconds PERIOD = new PlausibleSeconds(999, 7 * 24 * 60 * 60);
 
-	/** The largest number of seconds that is plausible for each duration property. */
-	private static final Map<String, Long> MAX_SECONDS = Map.of("dlock.ttl", WEEK, "dlock.wait-timeout", WEEK,
-			"dlock.jdbc.connection-lifetime", WEEK, "dlock.connect-timeout", 120L, "dlock.command-timeout", 120L,
-			"dlock.replicas.ack-timeout", 30L);
+	private static final PlausibleSeconds TIMEOUT = new PlausibleSeconds(120, 600);
+
+	private static final Map<String, PlausibleSeconds> DURATIONS = Map.of("dlock.ttl", PERIOD, "dlock.wait-timeout",
+			PERIOD, "dlock.jdbc.connection-lifetime", PERIOD, "dlock.connect-timeout", TIMEOUT, "dlock.command-timeout",
+			TIMEOUT, "dlock.replicas.ack-timeout", new PlausibleSeconds(30, 0));
 
 	@Override
 	public void postProcessBeanFactory(ConfigurableListableBeanFactory beanFactory) {
 		PropertyLookup properties = new PropertyLookup(beanFactory);
-		MAX_SECONDS.forEach((name, maxSeconds) -> {
+		DURATIONS.forEach((name, seconds) -> {
 			String value = properties.get(name, String.class);
-			if (value != null && value.matches("\\+?\\d{1,18}") && mayBeSeconds(Long.parseLong(value), maxSeconds)) {
+			if (value != null && value.matches("\\+?\\d{1,18}") && seconds.contains(Long.parseLong(value))) {
 				throw new InvalidConfigurationPropertyValueException(name, value,
 						"A number without a unit means milliseconds. Write %1$ss for seconds, or %1$sms for milliseconds."
 							.formatted(value));
@@ -36,10 +37,19 @@ public final class DurationUnitValidator implements BeanFactoryPostProcessor {
 	}
 
 	/**
-	 * From 1000, only whole minutes such as 3600 count, unless they are round like 3000.
+	 * The numbers that someone may write for a property while thinking of seconds.
+	 *
+	 * @param max the limit for any number
+	 * @param maxWholeMinutes the limit for a number such as 3600. A round one such as
+	 * 3000 counts as milliseconds
 	 */
-	private static boolean mayBeSeconds(long number, long maxSeconds) {
-		return number > 0 && number <= maxSeconds && (number < 1000 || (number % 60 == 0 && number % 500 != 0));
+	private record PlausibleSeconds(long max, long maxWholeMinutes) {
+
+		boolean contains(long number) {
+			boolean wholeMinutes = number % 60 == 0 && number % 500 != 0;
+			return number > 0 && (number <= this.max || (wholeMinutes && number <= this.maxWholeMinutes));
+		}
+
 	}
 
 }

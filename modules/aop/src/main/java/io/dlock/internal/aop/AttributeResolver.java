@@ -80,7 +80,7 @@ public final class AttributeResolver {
 		if (!name.isBlank()) {
 			rejectStrayCharacters("spring.application.name '%s', which is part of the default key,".formatted(name),
 					name);
-			checkPlaceholders("${spring.application.name:}", name);
+			checkPlaceholders("${spring.application.name:}", name, name);
 		}
 		else if (this.missingApplicationNameLogged.compareAndSet(false, true)) {
 			logger.warn("spring.application.name is not set, so default names and keys such as '{}' may collide with"
@@ -122,7 +122,7 @@ public final class AttributeResolver {
 				() -> "Key '%s' is blank. Give it a value, or omit it to use the default key".formatted(template));
 		try {
 			KeyTemplate key = new KeyTemplate(resolved, annotationType, method, this.beanFactory);
-			checkPlaceholders(template, resolved);
+			checkPlaceholders(template, resolved, key.sample());
 			rejectStrayCharacters("Key '%s'".formatted(resolved), key.sample());
 			Assert.state(StoredText.isValidKey(key.sample()),
 					() -> "Key '%s' must not start with '}', and must have at most 500 characters"
@@ -140,20 +140,21 @@ public final class AttributeResolver {
 	 * @param declared the name before its placeholders are resolved
 	 */
 	public void checkName(String declared, String resolved) {
-		checkPlaceholders(declared, resolved);
+		checkPlaceholders(declared, resolved, resolved);
 		rejectStrayCharacters("name '%s'".formatted(resolved), resolved);
 	}
 
 	/**
-	 * The end of a value may be the middle of a key, as in <code>${region}:sync</code>.
+	 * Checks each value, because its end may be the middle of a key, as in
+	 * <code>${region}:sync</code>.
+	 * @param literalText the resolved text without its expressions
 	 */
-	private void checkPlaceholders(String declared, String resolved) {
-		for (String property : properties().findReferencedProperties(declared)) {
-			String value = resolve(property, "${" + property + "}");
-			// Otherwise, the value has been trimmed or has only selected another
-			// property.
-			if (resolved.contains(value)) {
-				rejectStrayCharacters("The value '%s' of property '%s'".formatted(value, property), value);
+	private void checkPlaceholders(String declared, String resolved, String literalText) {
+		for (String placeholder : properties().findPlaceholders(declared)) {
+			String value = canResolve(placeholder) ? resolve("value", placeholder) : "";
+			boolean trimmedOrInExpression = resolved.contains(value.strip()) && !literalText.contains(value);
+			if (!trimmedOrInExpression) {
+				rejectStrayCharacters("The value '%s' of %s".formatted(value, placeholder), value);
 			}
 		}
 	}

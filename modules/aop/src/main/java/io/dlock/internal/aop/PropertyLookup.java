@@ -39,22 +39,22 @@ public final class PropertyLookup {
 		return this.binder.bind(name, type).orElse(null);
 	}
 
-	/** Returns the properties that a text refers to, directly or through other ones. */
-	Set<String> findReferencedProperties(String text) {
-		Set<String> names = new LinkedHashSet<>();
+	/**
+	 * Returns the placeholders of a text and of the properties that it refers to. One
+	 * with a default value is returned both with and without it.
+	 */
+	Set<String> findPlaceholders(String text) {
+		Set<String> placeholders = new LinkedHashSet<>();
 		new PropertySourcesPlaceholdersResolver(this.sources) {
 
 			@Override
 			protected @Nullable String resolvePlaceholder(String name) {
-				String value = super.resolvePlaceholder(name);
-				if (value != null) {
-					names.add(name);
-				}
-				return value;
+				placeholders.add("${" + name + "}");
+				return super.resolvePlaceholder(name);
 			}
 
 		}.resolvePlaceholders(text);
-		return names;
+		return placeholders;
 	}
 
 }

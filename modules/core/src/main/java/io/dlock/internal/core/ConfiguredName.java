@@ -1,5 +1,6 @@
 package io.dlock.internal.core;
 
+import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -35,23 +36,44 @@ public final class ConfiguredName {
 	}
 
 	public static boolean containsQuote(String name) {
-		return QUOTE.matcher(name).find();
+		return QUOTE.matcher(asTyped(name)).find();
 	}
 
 	/**
-	 * Returns what is wrong with a name, such as "ends with a space", or {@code null} if
-	 * nothing is.
+	 * Returns what is wrong with a name and how to correct it, as the end of a sentence,
+	 * or {@code null} if nothing is.
 	 */
 	public static @Nullable String findProblem(String name) {
-		Matcher invisible = INVISIBLE.matcher(name);
+		String typed = asTyped(name);
+		Matcher invisible = INVISIBLE.matcher(typed);
 		if (invisible.find()) {
-			String hex = Integer.toHexString(name.codePointAt(invisible.start())).toUpperCase(Locale.ROOT);
-			return "contains the invisible character U+" + "0".repeat(Math.max(0, 4 - hex.length())) + hex;
+			String hex = Integer.toHexString(typed.codePointAt(invisible.start())).toUpperCase(Locale.ROOT);
+			return "contains the invisible character U+" + "0".repeat(Math.max(0, 4 - hex.length())) + hex
+					+ ". Remove it";
 		}
-		if (name.startsWith(" ") || name.endsWith(" ")) {
-			return name.startsWith(" ") ? "starts with a space" : "ends with a space";
+		if (typed.startsWith(" ") || typed.endsWith(" ")) {
+			return (typed.startsWith(" ") ? "starts" : "ends") + " with a space. Remove it";
 		}
-		return QUOTED.matcher(name).matches() ? "starts or ends with a quote, which would be taken literally" : null;
+		if (QUOTED.matcher(typed).matches()) {
+			return "starts or ends with a quote, which would be taken literally. Remove the quotes";
+		}
+		if (typed.contains(" # ")) {
+			return "contains a comment, which would be taken literally. Move it to a separate line";
+		}
+		if (name.chars().anyMatch(Character::isISOControl)) {
+			return "is UTF-8 that was read as ISO-8859-1. Use Unicode escapes in a properties file, or use YAML";
+		}
+		return null;
+	}
+
+	/**
+	 * Spring Boot reads a properties file as ISO-8859-1, so the second byte of an
+	 * accented letter in UTF-8 can look like a no-break space or a quote.
+	 */
+	private static String asTyped(String name) {
+		String decoded = new String(name.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
+		return name.equals(new String(decoded.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1)) ? decoded
+				: name;
 	}
 
 }
