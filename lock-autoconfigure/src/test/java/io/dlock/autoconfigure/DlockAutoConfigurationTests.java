@@ -191,6 +191,8 @@ class DlockAutoConfigurationTests {
 			routing.run((context) -> DlockPropertiesTests.assertFailure(context, "dlock.jdbc.data-source",
 					tenants.getClass().getName()));
 		}
+		several.withPropertyValues("dlock.jdbc.data-source=archives")
+			.run((context) -> DlockPropertiesTests.assertFailure(context, "dlock.jdbc.data-source", "No bean"));
 		several.withPropertyValues("dlock.jdbc.data-source=archive")
 			.run((context) -> assertThat(context.getBean(LockRegistry.class).obtain("stock").tryLock()).isTrue());
 		jdbc.withBean(DataSource.class, DlockAutoConfigurationTests::database)
