@@ -108,16 +108,7 @@ public final class CommitGate implements Fence {
 
 	@Override
 	public void prepareInTransaction(Connection connection, Collection<? extends Lease> leases) throws SQLException {
-		Dialect dialect = Dialect.of(connection);
-		boolean idle = !connection.getAutoCommit() && dialect.isIdle(connection);
-		try {
-			prepare(connection, leases);
-		}
-		finally {
-			if (idle && !connection.isClosed() && !dialect.isIdle(connection)) {
-				connection.rollback(); // Discards only dlock's query and its snapshot.
-			}
-		}
+		prepare(connection, leases);
 	}
 
 	@Override

@@ -43,12 +43,42 @@ final class PostgresAdvisoryLocks implements AdvisoryLocks {
 			* current_setting('max_locks_per_transaction')::integer / 2 / %s) block
 			WHERE pg_try_advisory_xact_lock(? + block) LIMIT ?) reserved""".formatted(BLOCK_SIZE);
 
+	private static final String CONNECTION_FAILURE = "08006";
+
 	private static final String KEEP = "RELEASE SAVEPOINT dlock_commit";
 
 	private static final String UNDO = "ROLLBACK TO SAVEPOINT dlock_commit; " + KEEP;
 
+	/**
+	 * Before a transaction's first statement, the query uses auto-commit, so that the
+	 * snapshot is taken after the wait. Unlike a rollback, that needs no round trip.
+	 */
 	@Override
 	public boolean awaitUnlocked(Connection connection, List<String> keys) throws SQLException {
+		if (connection.getAutoCommit() || !new PostgresDialect().isIdle(connection)) {
+			return awaitBlocks(connection, keys);
+		}
+		try {
+			connection.setAutoCommit(true);
+			return awaitBlocks(connection, keys);
+		}
+		finally {
+			disableAutoCommit(connection);
+		}
+	}
+
+	/** With auto-commit, a failing transaction would keep part of its changes. */
+	private static void disableAutoCommit(Connection connection) throws SQLException {
+		try {
+			connection.setAutoCommit(false);
+		}
+		catch (SQLException | RuntimeException ex) {
+			connection.abort(Runnable::run);
+			throw new SQLException("The connection failed while waiting for an earlier commit", CONNECTION_FAILURE, ex);
+		}
+	}
+
+	private static boolean awaitBlocks(Connection connection, List<String> keys) throws SQLException {
 		boolean primary = true;
 		for (int start = 0; start < keys.size(); start += BLOCK_SIZE) {
 			List<String> block = keys.subList(start, Math.min(start + BLOCK_SIZE, keys.size()));

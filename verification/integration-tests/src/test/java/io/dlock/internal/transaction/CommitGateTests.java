@@ -4,6 +4,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -23,8 +24,10 @@ import io.dlock.LockRegistry;
 import io.dlock.LockedRunnable;
 import io.dlock.StaleLockException;
 import io.dlock.internal.sql.AdvisoryLocks;
+import io.dlock.internal.sql.Dialect;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
+import io.dlock.testing.TcpProxy;
 import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.application.TestApplication;
 import jakarta.persistence.EntityManagerFactory;
@@ -60,6 +63,9 @@ import static org.assertj.core.api.Assertions.assertThatRuntimeException;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static org.mockito.AdditionalAnswers.delegatesTo;
+import static org.mockito.BDDMockito.willThrow;
+import static org.mockito.Mockito.mock;
 
 /**
  * Tests for the default protection of commits, with two instances and locks in Redis.
@@ -126,6 +132,84 @@ class CommitGateTests {
 				}) : () -> second.lock().run(() -> second.deposit(NOTHING)));
 	}
 
+	@Test
+	void snapshotBeginsAfterDelayedCommit() {
+		assertWaitsForCommit(() -> first.lock().run(() -> first.deposit(NOTHING)), first, () -> {
+			TransactionTemplate snapshot = new TransactionTemplate(second.transaction.getTransactionManager());
+			snapshot.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
+			snapshot.executeWithoutResult((status) -> second.lock().run(() -> second.deposit(NOTHING)));
+		});
+	}
+
+	@Test
+	void lockAtStartOfTransactionCostsOneRequest() {
+		assumeTrue(this.postgres, "Only PostgreSQL begins a transaction for the wait");
+		try (TcpProxy proxy = TcpProxy.to(server.port());
+				Instance instance = new Instance(server.url().replace(":" + server.port(), ":" + proxy.port()),
+						"spring.datasource.hikari.maximum-pool-size=1")) {
+			instance.inTransaction(() -> {
+				long before = proxy.commands().reads();
+				instance.lock().run(() -> assertThat(proxy.commands().reads() - before).isOne());
+			});
+		}
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void transactionThatBeginsWithLockIsRolledBack(boolean jpa) {
+		try (EntityManagerFactory entityManagers = createEntityManagerFactory("DELAYED_ACQUISITION_AND_HOLD")) {
+			TransactionTemplate template = jpa ? new TransactionTemplate(createManager(entityManagers))
+					: first.transaction;
+			template.executeWithoutResult((status) -> {
+				first.lock().run(() -> assertThat(first.jdbc.update("UPDATE account SET balance = 1")).isOne());
+				status.setRollbackOnly();
+			});
+		}
+		assertThat(balance()).isZero();
+	}
+
+	@Test
+	void transactionThatBeginsWithLockStaysReadOnly() {
+		assumeTrue(this.postgres, "Only PostgreSQL begins a transaction for the wait");
+		TransactionTemplate readOnly = new TransactionTemplate(first.transaction.getTransactionManager());
+		readOnly.setReadOnly(true);
+		assertThatRuntimeException()
+			.isThrownBy(() -> readOnly.executeWithoutResult((status) -> first.lock().run(() -> first.deposit(NOTHING))))
+			.withMessageContaining("25006");
+		assertThat(balance()).isZero();
+	}
+
+	@Test
+	void transactionIsRolledBackAfterItsWaitHasTimedOut() throws SQLException {
+		assumeTrue(this.postgres, "lock_timeout is specific to PostgreSQL");
+		try (Instance instance = new Instance(server.url(),
+				"spring.datasource.hikari.connection-init-sql=SET lock_timeout = 100");
+				Connection committing = server.connect()) {
+			committing.setAutoCommit(false);
+			Dialect.of(committing).advisoryLocks(committing).lock(committing, List.of(KEY), 60);
+			instance.transaction.executeWithoutResult((status) -> {
+				assertThatExceptionOfType(StaleLockException.class)
+					.isThrownBy(() -> instance.lock().run(() -> instance.deposit(NOTHING)));
+				assertThat(instance.jdbc.update("UPDATE account SET balance = 1")).isOne();
+				status.setRollbackOnly();
+			});
+		}
+		assertThat(balance()).isZero();
+	}
+
+	@Test
+	void connectionThatRemainsInAutoCommitIsClosed() throws SQLException {
+		assumeTrue(this.postgres, "Only PostgreSQL begins a transaction for the wait");
+		try (Connection connection = server.connect()) {
+			connection.setAutoCommit(false);
+			Connection failing = mock(Connection.class, delegatesTo(connection));
+			willThrow(new SQLException("Simulated")).given(failing).setAutoCommit(false);
+			AdvisoryLocks locks = Dialect.of(failing).advisoryLocks(failing);
+			assertThatExceptionOfType(SQLException.class).isThrownBy(() -> locks.awaitUnlocked(failing, List.of(KEY)));
+			assertThat(connection.isClosed()).isTrue();
+		}
+	}
+
 	/** With 4,000 keys, PostgreSQL has no room for a lock per key. */
 	@ParameterizedTest
 	@CsvSource({ "100, account:0", "4000, order:1" })
@@ -188,15 +272,8 @@ class CommitGateTests {
 	@ParameterizedTest
 	@CsvSource({ "DELAYED_ACQUISITION_AND_HOLD, true", "DELAYED_ACQUISITION_AND_RELEASE_AFTER_TRANSACTION, false" })
 	void connectionOfJpaReturnsToPoolUnchanged(String mode, boolean keepsConnection) {
-		LocalContainerEntityManagerFactoryBean factory = new LocalContainerEntityManagerFactoryBean();
-		factory.setDataSource(first.context.getBean(DataSource.class));
-		factory.setManagedTypes(PersistenceManagedTypes.of());
-		factory.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
-		factory.setJpaPropertyMap(Map.of("hibernate.connection.handling_mode", mode));
-		factory.afterPropertiesSet();
-		try (EntityManagerFactory entityManagers = factory.getObject()) {
-			JpaTransactionManager manager = new JpaTransactionManager(entityManagers);
-			first.context.getBean(SpringTransactionBinding.class).register(manager);
+		try (EntityManagerFactory entityManagers = createEntityManagerFactory(mode)) {
+			JpaTransactionManager manager = createManager(entityManagers);
 			manager.addListener(first);
 			String before = first.sessionState();
 			AtomicReference<String> atCommit = new AtomicReference<>();
@@ -280,6 +357,22 @@ class CommitGateTests {
 				.isThrownBy(() -> fenced.lock().run(() -> fenced.deposit(NOTHING)));
 		}
 		assertThat(balance()).isOne();
+	}
+
+	private static EntityManagerFactory createEntityManagerFactory(String connectionHandlingMode) {
+		LocalContainerEntityManagerFactoryBean factory = new LocalContainerEntityManagerFactoryBean();
+		factory.setDataSource(first.context.getBean(DataSource.class));
+		factory.setManagedTypes(PersistenceManagedTypes.of());
+		factory.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
+		factory.setJpaPropertyMap(Map.of("hibernate.connection.handling_mode", connectionHandlingMode));
+		factory.afterPropertiesSet();
+		return factory.getObject();
+	}
+
+	private static JpaTransactionManager createManager(EntityManagerFactory entityManagers) {
+		JpaTransactionManager manager = new JpaTransactionManager(entityManagers);
+		first.context.getBean(SpringTransactionBinding.class).register(manager);
+		return manager;
 	}
 
 	private void assertWaitsForCommit(LockedRunnable<Exception> earlier, Instance instance, Runnable later) {
