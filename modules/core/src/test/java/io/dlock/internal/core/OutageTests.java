@@ -190,6 +190,14 @@ class OutageTests {
 	}
 
 	@Test
+	void reasonForOutageIsLoggedAsOneLine() {
+		this.fixture.store.available = false;
+		this.outageTracker.disconnected(new IllegalStateException("FATAL: denied\n  Detail: \u001b[31m"));
+		this.fixture.time.advance(Duration.ofSeconds(7));
+		assertThat(this.log.lines()).singleElement().asString().contains("(FATAL: denied Detail: ?[31m)");
+	}
+
+	@Test
 	void outageEndsWithSuccessfulProbeRatherThanReconnect() {
 		this.fixture.store.available = false;
 		this.outageTracker.recordFailure("a", new CommandRejectedException("NOREPLICAS"));
