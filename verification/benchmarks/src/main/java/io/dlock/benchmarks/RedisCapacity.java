@@ -63,16 +63,17 @@ public final class RedisCapacity {
 		}
 	}
 
-	/** Ends before the first fence key expires, so each cycle leaves one key. */
 	private static void measureLoad(RedisServer redis, LockClient client) throws Exception {
 		try (RequestLoad load = new RequestLoad(redis)) {
-			double bytesBefore = redis.info("used_memory");
-			long cycles = load.saturate(client, MEASUREMENT).cycles();
-			System.out.printf("Fence keys: %.0f bytes each%n", (redis.info("used_memory") - bytesBefore) / cycles);
+			print("Warm-up", load.saturate(client, MEASUREMENT));
 			print("Saturation", load.saturate(client, MEASUREMENT));
 			print("Steady load", load.run(client, MEASUREMENT, Duration.ofMillis(1)));
 		}
-		redis.execute("FLUSHALL"); // Expiring fence keys would count as renewals.
+		// Only the fence keys remain.
+		long keys = Long.parseLong(redis.execute("DBSIZE"));
+		double bytes = redis.info("used_memory");
+		redis.execute("FLUSHALL");
+		System.out.printf("Fence keys: %.0f bytes each%n", (bytes - redis.info("used_memory")) / keys);
 	}
 
 	private static void measureRenewals(String title, RedisServer redis, LockClient client) throws Exception {

@@ -50,8 +50,9 @@ final class Table {
 	void run(Deployment store, Deployment database, int rounds) throws Exception {
 		ExecutorService executor = Executors.newFixedThreadPool(this.threads);
 		try {
+			int warmUpRounds = Math.max(1, rounds - 2);
 			List<Row> order = new ArrayList<>(this.rows);
-			for (int round = -rounds / 2; round < rounds; round++) {
+			for (int round = -warmUpRounds; round < rounds; round++) {
 				store.setDelayEnabled(round >= 0);
 				database.setDelayEnabled(round >= 0);
 				Collections.shuffle(order);
