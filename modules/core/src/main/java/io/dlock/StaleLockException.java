@@ -6,7 +6,8 @@ import org.springframework.dao.PessimisticLockingFailureException;
 
 /**
  * Thrown when a transaction is rolled back, or prevented from starting, because a lock
- * that protects it has been lost or a later holder of the lock has already committed.
+ * that protects it has been lost, a later holder of the lock has already committed, or it
+ * has used a JPA entity that was loaded before the lock and whose row has since changed.
  * None of the transaction's changes have been committed. As with any
  * {@link org.springframework.dao.ConcurrencyFailureException}, the operation can be
  * retried, provided that the retry acquires the lock again.

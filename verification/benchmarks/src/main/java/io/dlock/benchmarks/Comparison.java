@@ -202,7 +202,6 @@ public final class Comparison implements AutoCloseable {
 		for (int size : sizes) {
 			Table table = new Table((jpa ? "JPA" : "JDBC") + " transaction, keys: " + size, 1, Duration.ofMillis(150));
 			instances.forEach((variant, instance) -> {
-				// Each lock refreshes the entities that were loaded under earlier ones.
 				IntConsumer work = (index) -> {
 					if (jpa || index == 0) {
 						instance.transaction().accept(index);

@@ -2,13 +2,10 @@ package io.dlock.internal.hibernate;
 
 import java.io.IOException;
 import java.lang.invoke.MethodHandles;
-import java.sql.Connection;
-import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.atomic.AtomicInteger;
 
 import javax.sql.DataSource;
 
@@ -21,9 +18,6 @@ import org.hibernate.bytecode.internal.bytebuddy.BytecodeProviderImpl;
 import org.hibernate.context.spi.CurrentTenantIdentifierResolver;
 import org.hibernate.resource.jdbc.spi.StatementInspector;
 
-import org.springframework.aop.MethodBeforeAdvice;
-import org.springframework.aop.framework.ProxyFactory;
-import org.springframework.aop.target.SingletonTargetSource;
 import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
@@ -49,9 +43,6 @@ class ShopApplication {
 
 	static final Queue<String> statements = new ConcurrentLinkedQueue<>();
 
-	/** The drivers of PostgreSQL and MySQL send a query for each of these reads. */
-	static final AtomicInteger isolationReads = new AtomicInteger();
-
 	static volatile String tenant = "acme";
 
 	private static final String ENHANCED = "io.dlock.internal.hibernate.EnhancedDocument";
@@ -73,21 +64,7 @@ class ShopApplication {
 
 	@Bean
 	HikariDataSource dataSource(@Value("${url}") String url, @Value("${auto-commit:true}") boolean autoCommit) {
-		HikariDataSource pool = new HikariDataSource() {
-
-			@Override
-			public Connection getConnection() throws SQLException {
-				ProxyFactory proxy = new ProxyFactory(Connection.class,
-						new SingletonTargetSource(super.getConnection()));
-				proxy.addAdvice((MethodBeforeAdvice) (method, args, target) -> {
-					if (method.getName().equals("getTransactionIsolation")) {
-						isolationReads.incrementAndGet();
-					}
-				});
-				return (Connection) proxy.getProxy();
-			}
-
-		};
+		HikariDataSource pool = new HikariDataSource();
 		pool.setJdbcUrl(url);
 		pool.setUsername("dlock");
 		pool.setMinimumIdle(0);
