@@ -195,6 +195,16 @@
 				</exclusion>
 			</exclusions>
 		</dependency>
+		<dependency>
+			<groupId>org.mybatis</groupId>
+			<artifactId>mybatis</artifactId>
+			<scope>test</scope>
+		</dependency>
+		<dependency>
+			<groupId>org.mybatis</groupId>
+			<artifactId>mybatis-spring</artifactId>
+			<scope>test</scope>
+		</dependency>
 		<!-- For applications that migrate from ShedLock. -->
 		<dependency>
 			<groupId>net.javacrumbs.shedlock</groupId>

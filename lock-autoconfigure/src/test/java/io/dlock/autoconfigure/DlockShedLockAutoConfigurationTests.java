@@ -84,13 +84,16 @@ class DlockShedLockAutoConfigurationTests {
 	}
 
 	@Test
-	void lockUsesTtlOfProperty() {
-		this.contexts.withPropertyValues("dlock.ttl=1h").run((context) -> {
+	void lockOutlastsOutageUntilLockAtMostFor() {
+		this.contexts.run((context) -> {
+			InMemoryLocks locks = context.getBean(InMemoryLocks.class);
 			SimpleLock lock = context.getBean(LockProvider.class)
-				.lock(new LockConfiguration(Instant.now(), "report", Duration.ofDays(1), Duration.ZERO))
+				.lock(new LockConfiguration(Instant.now(), "report", Duration.ofHours(1), Duration.ZERO))
 				.orElseThrow();
-			assertThat(context.getBean(LockRegistry.class).holder("report").orElseThrow().remaining())
-				.isBetween(Duration.ofMinutes(55), Duration.ofHours(1));
+			locks.setAvailable(false);
+			locks.advance(Duration.ofMinutes(50));
+			locks.setAvailable(true);
+			assertThat(locks.registry().holder("report")).isPresent();
 			lock.unlock();
 		});
 	}

@@ -16,6 +16,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.core.env.StandardEnvironment;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -50,7 +52,8 @@ class ShedLockSuiteTests extends AbstractLockProviderIntegrationTest {
 
 	@Override
 	protected LockProvider getLockProvider() {
-		return new DlockShedLockAutoConfiguration().dlockLockProvider(new LockEngine(this.locks));
+		return new DlockShedLockAutoConfiguration().dlockLockProvider(new LockEngine(this.locks),
+				Binder.get(new StandardEnvironment()).bindOrCreate("dlock", DlockProperties.class));
 	}
 
 	@Override

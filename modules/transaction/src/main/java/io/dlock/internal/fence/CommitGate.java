@@ -2,6 +2,7 @@ package io.dlock.internal.fence;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.SQLTransactionRollbackException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
@@ -12,6 +13,8 @@ import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+
+import javax.sql.DataSource;
 
 import io.dlock.Lease;
 import io.dlock.internal.core.TransactionalLease;
@@ -36,8 +39,9 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * it reads. Therefore, either the check fails or the new lease sees the commit.
  * <p>
  * The server ends a session that holds the locks and stays silent for one TTL, because
- * its host may have vanished. If the locks are not available, transactions proceed
- * without them after one warning. This class is thread-safe.
+ * its host may have vanished. If an error shows that the locks are not available,
+ * transactions proceed without them after one warning. Any other error rejects its
+ * transaction. This class is thread-safe.
  */
 public final class CommitGate implements Fence {
 
@@ -48,10 +52,15 @@ public final class CommitGate implements Fence {
 
 	private final String managerName;
 
+	private final DataSource dataSource;
+
 	private final AtomicBoolean warned = new AtomicBoolean();
 
-	/** When each database last rejected a statement as unsupported. */
-	private final Map<String, Long> rejectedAt = new ConcurrentHashMap<>();
+	/** Until when each database that has rejected a statement is not asked again. */
+	private final Map<String, Long> disabledUntil = new ConcurrentHashMap<>();
+
+	/** The databases that are known to have the functions for advisory locks. */
+	private final Set<String> verified = ConcurrentHashMap.newKeySet();
 
 	/** The databases in which each lease has waited for its predecessors. */
 	private final Map<Lease, Set<String>> prepared = Collections.synchronizedMap(new WeakHashMap<>());
@@ -63,8 +72,9 @@ public final class CommitGate implements Fence {
 	 * Creates a gate for the transactions of one data source.
 	 * @param managerName the name of their manager in log messages
 	 */
-	CommitGate(String managerName) {
+	CommitGate(String managerName, DataSource dataSource) {
 		this.managerName = managerName;
+		this.dataSource = dataSource;
 	}
 
 	@Override
@@ -80,6 +90,16 @@ public final class CommitGate implements Fence {
 
 	@Override
 	public void prepare(Connection connection, Collection<? extends Lease> leases) throws SQLException {
+		awaitEarlierCommits(connection, leases, false);
+	}
+
+	@Override
+	public void prepareInTransaction(Connection connection, Collection<? extends Lease> leases) throws SQLException {
+		awaitEarlierCommits(connection, leases, true);
+	}
+
+	private void awaitEarlierCommits(Connection connection, Collection<? extends Lease> leases, boolean inTransaction)
+			throws SQLException {
 		AdvisoryLocks locks = findLocks(connection);
 		if (locks == null) {
 			return;
@@ -94,8 +114,15 @@ public final class CommitGate implements Fence {
 		if (Dialect.of(connection).isAborted(connection)) {
 			throw new SQLException("The transaction is aborted", JdbcFence.ABORTED_SQL_STATE);
 		}
+		if (inTransaction && Snapshots.isTakenByAnyQuery(this.dataSource, connection)) {
+			return; // The snapshot would precede the wait, and any further lock.
+		}
 		try {
+			if (inTransaction && !Dialect.of(connection).isIdle(connection)) {
+				verifyOnce(locks, connection);
+			}
 			if (locks.awaitUnlocked(connection, keys(unprepared))) {
+				this.verified.add(database);
 				unprepared
 					.forEach((lease) -> this.prepared.computeIfAbsent(lease, (key) -> ConcurrentHashMap.newKeySet())
 						.add(database));
@@ -104,11 +131,6 @@ public final class CommitGate implements Fence {
 		catch (SQLException ex) {
 			handleFailure(connection, unprepared, ex);
 		}
-	}
-
-	@Override
-	public void prepareInTransaction(Connection connection, Collection<? extends Lease> leases) throws SQLException {
-		prepare(connection, leases);
 	}
 
 	@Override
@@ -122,7 +144,8 @@ public final class CommitGate implements Fence {
 		if (locks == null) {
 			// H2 is the usual database of tests, in which a warning would be noise.
 			if (!"H2".equals(connection.getMetaData().getDatabaseProductName())) {
-				warnOnce("dlock cannot use advisory locks with " + connection.getMetaData().getDriverName());
+				warnOnce("dlock cannot use advisory locks with " + connection.getMetaData().getDriverName()
+						+ " or its settings");
 			}
 			return Result.UNSUPPORTED;
 		}
@@ -137,7 +160,9 @@ public final class CommitGate implements Fence {
 		}
 		Duration ttl = leases.stream().map(TransactionalLease::ttl).min(Comparator.naturalOrder()).orElseThrow();
 		try {
+			verifyOnce(locks, connection);
 			locks.lock(connection, keys, ttl.plusMillis(999).toSeconds());
+			unlock.locked = true;
 			return Result.GATED;
 		}
 		catch (SQLException ex) {
@@ -152,8 +177,16 @@ public final class CommitGate implements Fence {
 		if (locks != null || this.supported == null) {
 			this.supported = locks != null;
 		}
-		Long rejected = this.rejectedAt.isEmpty() ? null : this.rejectedAt.get(database(connection));
-		return (rejected != null && System.nanoTime() - rejected < RETRY_DELAY.toNanos()) ? null : locks;
+		Long until = this.disabledUntil.isEmpty() ? null : this.disabledUntil.get(database(connection));
+		return (until != null && System.nanoTime() - until < 0) ? null : locks;
+	}
+
+	private void verifyOnce(AdvisoryLocks locks, Connection connection) throws SQLException {
+		String database = database(connection);
+		if (!this.verified.contains(database)) {
+			locks.verifyExistence(connection);
+			this.verified.add(database);
+		}
 	}
 
 	/** Advisory locks do not depend on a schema, just as a qualified table does not. */
@@ -165,21 +198,35 @@ public final class CommitGate implements Fence {
 		return leases.stream().map(Lease::key).toList();
 	}
 
-	/** Returns normally if the transaction can only proceed without advisory locks. */
+	/**
+	 * Returns normally if the transaction can only proceed without advisory locks.
+	 * @throws SQLTransactionRollbackException if the transaction must not commit, even if
+	 * it goes on without the lock
+	 */
 	private void handleFailure(Connection connection, List<? extends Lease> leases, SQLException failure)
 			throws SQLException {
-		if (SqlErrors.isConflict(failure)) {
-			throw new SQLException("The transaction was not committed, because an earlier commit under lock '"
-					+ leases.get(0).key() + "' is still under way. It can be retried", JdbcFence.CONFLICT_SQL_STATE,
-					failure);
-		}
-		if (SqlErrors.isUnavailable(failure) || connection.isClosed()) {
+		boolean aborted = !connection.isClosed() && Dialect.of(connection).isAborted(connection);
+		if (connection.isClosed() || (SqlErrors.isUnavailable(failure) && !SqlErrors.isTimeout(failure) && !aborted)) {
 			throw failure;
 		}
+		String reason = StoredText.toLogLine(failure.getMessage());
 		if (SqlErrors.isUnsupported(failure)) {
-			this.rejectedAt.put(database(connection), System.nanoTime());
+			// Without savepoints, every further attempt would cost a transaction.
+			long delay = aborted ? Long.MAX_VALUE / 2 : RETRY_DELAY.toNanos();
+			this.disabledUntil.put(database(connection), System.nanoTime() + delay);
+			warnOnce("a statement for advisory locks failed: " + reason);
+			if (!aborted) {
+				return;
+			}
 		}
-		warnOnce("a statement for advisory locks failed: " + StoredText.toLogLine(failure.getMessage()));
+		String key = leases.get(0).key();
+		if (SqlErrors.isTimeout(failure) && !aborted) {
+			throw new SQLException("The transaction was not committed, because an earlier commit under lock '" + key
+					+ "' is still under way. It can be retried", JdbcFence.CONFLICT_SQL_STATE, failure);
+		}
+		throw new SQLTransactionRollbackException("The transaction was not committed, because a statement for the"
+				+ " advisory lock of '" + key + "' failed (" + reason + "). It can be retried. If the database has no"
+				+ " advisory locks, set dlock.fence.table", JdbcFence.CONFLICT_SQL_STATE, failure);
 	}
 
 	private void warnOnce(String reason) {
@@ -199,6 +246,8 @@ public final class CommitGate implements Fence {
 		private final Connection connection;
 
 		private final List<String> keys;
+
+		private boolean locked;
 
 		private boolean done;
 
@@ -225,7 +274,7 @@ public final class CommitGate implements Fence {
 			}
 			this.done = true;
 			try {
-				this.locks.unlock(this.connection, this.keys);
+				this.locks.unlock(this.connection, this.keys, this.locked);
 			}
 			catch (SQLException | RuntimeException ex) {
 				abort(ex);

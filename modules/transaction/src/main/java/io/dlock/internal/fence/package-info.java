@@ -13,6 +13,8 @@
  * <li>{@link io.dlock.internal.fence.TransactionFence} applies either fence to
  * Spring-managed transactions, and {@code UnfencedCommitWarning} reports those that no
  * fence covers.
+ * <li>{@link io.dlock.internal.fence.Snapshots} rejects a lock that comes too late for
+ * the snapshot of its transaction.
  * <li>{@code FenceTableVerifier} checks the table of {@code dlock.fence.table} at
  * startup.
  * </ol>

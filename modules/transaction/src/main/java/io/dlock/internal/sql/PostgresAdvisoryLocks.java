@@ -43,11 +43,25 @@ final class PostgresAdvisoryLocks implements AdvisoryLocks {
 			* current_setting('max_locks_per_transaction')::integer / 2 / %s) block
 			WHERE pg_try_advisory_xact_lock(? + block) LIMIT ?) reserved""".formatted(BLOCK_SIZE);
 
+	private static final String EXISTS = "SELECT 1 FROM pg_proc WHERE proname = 'pg_advisory_xact_lock'";
+
+	private static final String FEATURE_NOT_SUPPORTED = "0A000";
+
 	private static final String CONNECTION_FAILURE = "08006";
 
 	private static final String KEEP = "RELEASE SAVEPOINT dlock_commit";
 
 	private static final String UNDO = "ROLLBACK TO SAVEPOINT dlock_commit; " + KEEP;
+
+	/** A compatible server that lacks advisory locks may not have savepoints either. */
+	@Override
+	public void verifyExistence(Connection connection) throws SQLException {
+		try (Statement statement = connection.createStatement(); ResultSet row = statement.executeQuery(EXISTS)) {
+			if (!row.next()) {
+				throw new SQLException("The server has no advisory locks", FEATURE_NOT_SUPPORTED);
+			}
+		}
+	}
 
 	/**
 	 * Before a transaction's first statement, the query uses auto-commit, so that the
@@ -149,7 +163,12 @@ final class PostgresAdvisoryLocks implements AdvisoryLocks {
 		}
 		catch (SQLException ex) {
 			if (!connection.isClosed() && Dialect.of(connection).isAborted(connection)) {
-				execute(connection, UNDO);
+				try {
+					execute(connection, UNDO);
+				}
+				catch (SQLException undoFailure) {
+					ex.addSuppressed(undoFailure); // It must not hide the cause.
+				}
 			}
 			throw ex;
 		}
@@ -167,7 +186,7 @@ final class PostgresAdvisoryLocks implements AdvisoryLocks {
 	}
 
 	@Override
-	public void unlock(Connection connection, List<String> keys) {
+	public void unlock(Connection connection, List<String> keys, boolean locked) {
 		// The end of the transaction has released the locks.
 	}
 

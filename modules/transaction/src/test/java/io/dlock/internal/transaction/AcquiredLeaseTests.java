@@ -91,17 +91,15 @@ class AcquiredLeaseTests {
 	}
 
 	@Test
-	void lostLeaseRejectsRetriesForLimitedTime() throws InterruptedException {
+	void lostLeaseRejectsTransactionsWhileItIsOpen() throws InterruptedException {
 		try (Lease lease = this.lock.acquire()) {
 			this.testLocks.expire("work");
-			this.testLocks.advance(Duration.ofMinutes(1));
 			assertRejected(AcquiredLeaseTests::doNothing);
-			this.testLocks.advance(Duration.ofSeconds(14));
+			this.testLocks.advance(Duration.ofHours(1));
 			assertRejected(AcquiredLeaseTests::doNothing);
-			this.testLocks.advance(Duration.ofSeconds(1));
-			assertCommitted(AcquiredLeaseTests::doNothing);
 			assertThat(lease.isValid()).isFalse();
 		}
+		assertCommitted(AcquiredLeaseTests::doNothing);
 	}
 
 	@Test

@@ -31,6 +31,7 @@ import io.dlock.testing.TcpProxy;
 import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.application.TestApplication;
 import jakarta.persistence.EntityManagerFactory;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -43,10 +44,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
@@ -56,6 +60,7 @@ import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.support.TransactionTemplate;
+import org.springframework.util.function.ThrowingSupplier;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -195,6 +200,122 @@ class CommitGateTests {
 			});
 		}
 		assertThat(balance()).isZero();
+	}
+
+	@Test
+	void waitDoesNotTakeSnapshotBeforeSecondLock() {
+		assumeTrue(this.postgres, "Only PostgreSQL takes a snapshot for the wait");
+		TransactionTemplate snapshot = new TransactionTemplate(second.transaction.getTransactionManager());
+		snapshot.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
+		snapshot.executeWithoutResult((status) -> {
+			second.jdbc.execute("SET LOCAL work_mem = '8MB'");
+			second.locks.obtain("other").run(() -> {
+				async(() -> first.lock().run(() -> first.deposit(NOTHING))).join();
+				second.lock().run(() -> second.deposit(NOTHING));
+			});
+		});
+		assertThat(balance()).isEqualTo(2);
+	}
+
+	@Test
+	void waitThatExceedsExecutionTimeRejectsTransaction() throws SQLException {
+		String limit = this.postgres ? "statement_timeout = 500"
+				: server.url().startsWith("jdbc:mariadb") ? "max_statement_time = 0.5" : "max_execution_time = 500";
+		try (Instance instance = new Instance(server.url(),
+				"spring.datasource.hikari.connection-init-sql=SET " + limit);
+				Connection committing = server.connect()) {
+			committing.setAutoCommit(false);
+			Dialect.of(committing).advisoryLocks(committing).lock(committing, List.of(KEY), 60);
+			assertThatExceptionOfType(StaleLockException.class)
+				.isThrownBy(() -> instance.lock().run(() -> instance.deposit(NOTHING)));
+		}
+		assertThat(balance()).isZero();
+	}
+
+	@Test
+	void waitThatFailsWithUnknownErrorRejectsTransactionEvenIfCaught() {
+		try (FaultyDatabase database = new FaultyDatabase((sql) -> {
+			if (sql.contains("IS_FREE_LOCK") || sql.contains("pg_is_in_recovery")) {
+				throw new SQLException("Something new", "HY000", 9999);
+			}
+			return sql;
+		})) {
+			assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> database.inTransaction(() -> {
+				database.jdbc.update("UPDATE account SET balance = 1");
+				assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> first.lock().run(NOTHING::run));
+			})).withMessageContaining("Something new");
+		}
+		assertThat(balance()).isZero();
+	}
+
+	@Test
+	void serverWithoutSavepointsFailsOneTransaction() {
+		assumeTrue(this.postgres, "Only PostgreSQL needs a savepoint");
+		try (FaultyDatabase database = new FaultyDatabase((sql) -> sql.replace("SAVEPOINT", "UNKNOWN"))) {
+			Runnable deposit = () -> first.lock()
+				.run(() -> database
+					.inTransaction(() -> database.jdbc.update("UPDATE account SET balance = balance + 1")));
+			assertThatExceptionOfType(StaleLockException.class).isThrownBy(deposit::run);
+			deposit.run();
+		}
+		assertThat(balance()).isOne();
+	}
+
+	@Test
+	void serverWithoutSavepointsAndAdvisoryLocksFailsNoTransaction() {
+		assumeTrue(this.postgres, "Only PostgreSQL needs a savepoint");
+		try (FaultyDatabase database = new FaultyDatabase(
+				(sql) -> sql.replace("SAVEPOINT", "UNKNOWN").replace("pg_advisory", "unknown"))) {
+			database.inTransaction(() -> {
+				database.jdbc.update("UPDATE account SET balance = 1");
+				first.lock().run(() -> database.jdbc.update("UPDATE account SET balance = balance + 1"));
+			});
+		}
+		assertThat(balance()).isEqualTo(2);
+	}
+
+	@Test
+	void namedLockIsReleasedWithUnusualSettings() {
+		assumeTrue(!this.postgres, "PostgreSQL releases its locks with the transaction");
+		String host = server.url().replaceFirst(".*//([^/]*).*", "$1");
+		boolean mariaDb = server.url().startsWith("jdbc:mariadb");
+		String url = mariaDb ? server.url()
+				: server.url().replace("//" + host, "loadbalance://" + host + ",localhost:" + server.port());
+		String mode = mariaDb ? "EMPTY_STRING_IS_NULL" : "STRICT_ALL_TABLES";
+		try (Instance instance = new Instance(url,
+				"spring.datasource.hikari.connection-init-sql=SET sql_mode = '" + mode + "'")) {
+			for (int i = 0; i < 20; i++) {
+				instance.lock().run(() -> instance.deposit(NOTHING));
+				assertThat(namedLockCount()).isZero();
+			}
+		}
+		assertThat(balance()).isEqualTo(20);
+	}
+
+	@Test
+	void commitThatDoesNotGetItsNamedLockIsRejected() throws SQLException {
+		assumeTrue(!this.postgres, "PostgreSQL reports a timeout as an error");
+		try (FaultyDatabase impatient = new FaultyDatabase(
+				(sql) -> sql.replace(", " + AdvisoryLocks.WAIT_SECONDS + ")", ", 0)"));
+				Connection other = server.connect()) {
+			JdbcTemplate otherSession = new JdbcTemplate(new SingleConnectionDataSource(other, true));
+			assertThatExceptionOfType(StaleLockException.class)
+				.isThrownBy(() -> first.lock().run(() -> impatient.inTransaction(() -> {
+					impatient.jdbc.update("UPDATE account SET balance = 1");
+					lanes().forEach((lane) -> otherSession.execute("SELECT GET_LOCK('" + lane + "', 0)"));
+				})))
+				.withMessageContaining("still under way");
+		}
+		assertThat(balance()).isZero();
+	}
+
+	@Test
+	void unlockOnAnotherSessionFails() throws SQLException {
+		assumeTrue(!this.postgres, "PostgreSQL releases its locks with the transaction");
+		try (Connection other = server.connect()) {
+			AdvisoryLocks locks = Dialect.of(other).advisoryLocks(other);
+			assertThatExceptionOfType(SQLException.class).isThrownBy(() -> locks.unlock(other, List.of(KEY), true));
+		}
 	}
 
 	@Test
@@ -409,6 +530,15 @@ class CommitGateTests {
 		return server.queryForInt("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'");
 	}
 
+	private static int namedLockCount() {
+		return lanes().mapToInt((lane) -> server.queryForInt("SELECT NOT IS_FREE_LOCK('" + lane + "')")).sum();
+	}
+
+	private static Stream<String> lanes() {
+		String name = "dlock " + Long.toHexString(AdvisoryLocks.id("key " + KEY)) + " ";
+		return IntStream.range(0, 8).mapToObj((lane) -> name + lane);
+	}
+
 	private static void awaitEndOfHeadStart(Lease lease) {
 		Duration before = lease.remaining();
 		await().until(() -> !lease.isValid() || before.minus(lease.remaining()).abs().toMillis() > 250);
@@ -423,6 +553,55 @@ class CommitGateTests {
 
 	private static CompletableFuture<Void> async(Runnable task) {
 		return CompletableFuture.runAsync(task, ThreadPerTask.EXECUTOR);
+	}
+
+	/** A further data source of the first instance, whose statements are rewritten. */
+	private static final class FaultyDatabase implements AutoCloseable {
+
+		private final SingleConnectionDataSource dataSource;
+
+		private final JdbcTemplate jdbc;
+
+		private final TransactionTemplate transaction;
+
+		FaultyDatabase(Rewriter rewriter) {
+			Connection connection = ThrowingSupplier.of(server::connect).get();
+			this.dataSource = new SingleConnectionDataSource((Connection) intercept(connection, rewriter), true);
+			this.jdbc = new JdbcTemplate(this.dataSource);
+			DataSourceTransactionManager manager = new DataSourceTransactionManager(this.dataSource);
+			first.context.getBean(SpringTransactionBinding.class).register(manager);
+			this.transaction = new TransactionTemplate(manager);
+			this.transaction.setIsolationLevel(TransactionDefinition.ISOLATION_READ_COMMITTED);
+		}
+
+		private static Object intercept(Object target, Rewriter rewriter) {
+			ProxyFactory proxy = new ProxyFactory(target);
+			proxy.addAdvice((MethodInterceptor) (call) -> {
+				Object[] arguments = call.getArguments();
+				if (arguments.length > 0 && arguments[0] instanceof String sql) {
+					arguments[0] = rewriter.rewrite(sql);
+				}
+				Object result = call.proceed();
+				return (result instanceof Statement) ? intercept(result, rewriter) : result;
+			});
+			return proxy.getProxy();
+		}
+
+		void inTransaction(Runnable work) {
+			this.transaction.executeWithoutResult((status) -> work.run());
+		}
+
+		@Override
+		public void close() {
+			this.dataSource.destroy();
+		}
+
+		interface Rewriter {
+
+			String rewrite(String sql) throws SQLException;
+
+		}
+
 	}
 
 	private static final class Instance implements AutoCloseable, TransactionExecutionListener {

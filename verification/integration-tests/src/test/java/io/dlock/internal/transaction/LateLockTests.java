@@ -1,0 +1,285 @@
+package io.dlock.internal.transaction;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+
+import javax.sql.DataSource;
+
+import io.dlock.DistributedLock;
+import io.dlock.Lease;
+import io.dlock.LeaseGroup;
+import io.dlock.LockOptions;
+import io.dlock.LockRegistry;
+import io.dlock.annotation.WithLock;
+import io.dlock.testing.DatabaseServer;
+import io.dlock.testing.RedisServer;
+import io.dlock.testing.ThreadPerTask;
+import io.dlock.testing.application.TestApplication;
+import org.apache.ibatis.annotations.Select;
+import org.apache.ibatis.annotations.Update;
+import org.apache.ibatis.session.SqlSessionFactory;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIf;
+import org.junit.jupiter.params.AfterParameterizedClassInvocation;
+import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.mybatis.spring.SqlSessionFactoryBean;
+import org.mybatis.spring.SqlSessionTemplate;
+
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.annotation.Propagation;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionTemplate;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+
+/**
+ * Tests for a lock that is acquired after its transaction has read, on the databases
+ * whose default isolation level is {@code REPEATABLE_READ}.
+ */
+@Tag("slow")
+@ParameterizedClass(name = "{0}")
+@ValueSource(strings = { "mariadb", "mysql" })
+@EnabledIf(value = "io.dlock.testing.RedisServer#isInstalled", disabledReason = RedisServer.NOT_INSTALLED)
+class LateLockTests {
+
+	private static RedisServer redis;
+
+	private static DatabaseServer server;
+
+	private static ConfigurableApplicationContext defaultContext;
+
+	private ConfigurableApplicationContext context = defaultContext;
+
+	@Parameter
+	String database;
+
+	@BeforeParameterizedClassInvocation
+	static void startServer(String database) {
+		server = DatabaseServer.start(database);
+		server.execute("CREATE TABLE account (balance INT)", "INSERT INTO account VALUES (0)");
+		redis = RedisServer.start();
+		defaultContext = start("spring.datasource.hikari.minimum-idle=1");
+	}
+
+	private static ConfigurableApplicationContext start(String property) {
+		return TestApplication
+			.builder(TestApplication.Application.class, FencedDataSourceTests.Application.class, Teller.class)
+			.run("--dlock.store=redis", "--dlock.host=127.0.0.1", "--dlock.port=" + redis.port(),
+					"--spring.datasource.url=" + server.url(), "--spring.datasource.username=dlock",
+					"--spring.autoconfigure.exclude=", "--" + property);
+	}
+
+	@AfterParameterizedClassInvocation
+	static void stopServer() {
+		if (defaultContext != null) {
+			defaultContext.close();
+			server.close();
+			redis.close();
+			defaultContext = null;
+		}
+	}
+
+	@BeforeEach
+	void clearAccount() {
+		server.execute("UPDATE account SET balance = 0");
+	}
+
+	@Test
+	void lockAfterReadIsRejected() {
+		assertThatIllegalStateException()
+			.isThrownBy(() -> afterStaleRead(transaction(), () -> teller().run(this::deposit)))
+			.withMessageContainingAll("'account'", "outermost", "READ_COMMITTED", "transaction-isolation",
+					"accepts the snapshot")
+			.withNoCause();
+		assertThat(balance()).isEqualTo(100);
+	}
+
+	@Test
+	void secondLockAfterReadIsRejectedBeforeItWaits() {
+		try (Lease held = lock("second").acquireAsync().join()) {
+			assertThatIllegalStateException().isThrownBy(() -> teller().run(() -> {
+				deposit();
+				lock("second").run(this::deposit);
+			})).withMessageContaining("'second'");
+			assertThat(held.isValid()).isTrue();
+		}
+		assertThat(balance()).isZero();
+	}
+
+	@Test
+	void leaseThatAnotherThreadAcquiresAfterReadIsRejected() {
+		assertThatIllegalStateException().isThrownBy(() -> afterStaleRead(transaction(), () -> {
+			try (Lease lease = lock("account").acquireAsync().join()) {
+				lease.run(this::deposit);
+			}
+		}));
+		assertThat(balance()).isEqualTo(100);
+	}
+
+	@ParameterizedTest
+	@ValueSource(
+			ints = { TransactionDefinition.ISOLATION_READ_COMMITTED, TransactionDefinition.ISOLATION_REPEATABLE_READ })
+	void declaredIsolationLevelIsAccepted(int level) {
+		TransactionTemplate declared = transaction();
+		declared.setIsolationLevel(level);
+		afterStaleRead(declared, () -> teller().run(() -> jdbc().update("UPDATE account SET balance = balance + 1")));
+		assertThat(balance()).isEqualTo(101);
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "spring.datasource.hikari.transaction-isolation=TRANSACTION_READ_COMMITTED",
+			"dlock.fence.table=dlock_fence" })
+	void poolAtReadCommittedOrFenceTableIsAccepted(String property) {
+		try (ConfigurableApplicationContext started = start(property)) {
+			this.context = started;
+			transaction().executeWithoutResult((status) -> {
+				deposit();
+				teller().run(this::deposit);
+			});
+		}
+		assertThat(balance()).isEqualTo(2);
+	}
+
+	@Test
+	void locksAtStartAndReentrantCallsAreAccepted() throws InterruptedException {
+		PlatformTransactionManager manager = transaction().getTransactionManager();
+		var transaction = manager.getTransaction(null);
+		try (LeaseGroup leases = locks().acquireAll(Duration.ofSeconds(10), "account", "second")) {
+			leases.run(this::deposit);
+			teller().run(this::deposit);
+		}
+		finally {
+			manager.commit(transaction);
+		}
+		try (Lease lease = lock("account").acquire()) {
+			transaction().executeWithoutResult((status) -> {
+				deposit();
+				lease.run(this::deposit);
+			});
+		}
+		assertThat(balance()).isEqualTo(4);
+	}
+
+	@Test
+	void lockThatDoesNotProtectTransactionIsAccepted() {
+		afterStaleRead(transaction(), () -> {
+			teller().runInNewTransaction(this::deposit);
+			locks().obtain("mail", LockOptions.defaults().withUntilCommit(false)).run(this::read);
+			locks().obtainSemaphore("printer", 2).run(this::read);
+		});
+		assertThat(balance()).isEqualTo(101);
+	}
+
+	@Test
+	void readOnlyAndTestTransactionsAreAccepted() {
+		TransactionTemplate readOnly = transaction();
+		readOnly.setReadOnly(true);
+		afterStaleRead(readOnly, () -> teller().run(this::read));
+		TransactionTemplate test = transaction();
+		test.setName("test");
+		this.context.getBean(SpringTransactionBinding.class).exclude("test");
+		test.executeWithoutResult((status) -> {
+			deposit();
+			teller().run(this::deposit);
+		});
+		assertThat(balance()).isEqualTo(102);
+	}
+
+	@Test
+	void lockClearsCacheOfMyBatis() throws Exception {
+		SqlSessionFactoryBean builder = new SqlSessionFactoryBean();
+		builder.setDataSource(this.context.getBean(DataSource.class));
+		SqlSessionFactory sessions = builder.getObject();
+		sessions.getConfiguration().addMapper(Accounts.class);
+		Accounts accounts = new SqlSessionTemplate(sessions).getMapper(Accounts.class);
+		TransactionTemplate readCommitted = transaction();
+		readCommitted.setIsolationLevel(TransactionDefinition.ISOLATION_READ_COMMITTED);
+		readCommitted.executeWithoutResult((status) -> {
+			assertThat(accounts.balance()).isZero();
+			server.execute("UPDATE account SET balance = 100");
+			teller().run(() -> accounts.update(accounts.balance() + 1));
+		});
+		assertThat(balance()).isEqualTo(101);
+	}
+
+	/** Another holder deposits 100 between the transaction's first query and the work. */
+	private void afterStaleRead(TransactionTemplate transaction, Runnable work) {
+		transaction.executeWithoutResult((status) -> {
+			read();
+			CompletableFuture
+				.runAsync(() -> teller().run(() -> jdbc().update("UPDATE account SET balance = balance + 100")),
+						ThreadPerTask.EXECUTOR)
+				.join();
+			work.run();
+		});
+	}
+
+	private int read() {
+		return jdbc().queryForObject("SELECT balance FROM account", Integer.class);
+	}
+
+	private void deposit() {
+		jdbc().update("UPDATE account SET balance = ?", read() + 1);
+	}
+
+	private static int balance() {
+		return server.queryForInt("SELECT balance FROM account");
+	}
+
+	private TransactionTemplate transaction() {
+		return new TransactionTemplate(this.context.getBean(PlatformTransactionManager.class));
+	}
+
+	private JdbcTemplate jdbc() {
+		return new JdbcTemplate(this.context.getBean(DataSource.class));
+	}
+
+	private LockRegistry locks() {
+		return this.context.getBean(LockRegistry.class);
+	}
+
+	private DistributedLock lock(String key) {
+		return locks().obtain(key);
+	}
+
+	private Teller teller() {
+		return this.context.getBean(Teller.class);
+	}
+
+	static class Teller {
+
+		@WithLock("account")
+		@Transactional
+		void run(Runnable work) {
+			work.run();
+		}
+
+		@WithLock("account")
+		@Transactional(propagation = Propagation.REQUIRES_NEW)
+		void runInNewTransaction(Runnable work) {
+			work.run();
+		}
+
+	}
+
+	interface Accounts {
+
+		@Select("SELECT balance FROM account")
+		int balance();
+
+		@Update("UPDATE account SET balance = #{balance}")
+		void update(int balance);
+
+	}
+
+}
