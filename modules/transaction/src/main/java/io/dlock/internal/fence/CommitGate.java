@@ -145,7 +145,7 @@ public final class CommitGate implements Fence {
 			// H2 is the usual database of tests, in which a warning would be noise.
 			if (!"H2".equals(connection.getMetaData().getDatabaseProductName())) {
 				warnOnce("dlock cannot use advisory locks with " + connection.getMetaData().getDriverName()
-						+ " or its settings");
+						+ ", or it balances the load across several hosts");
 			}
 			return Result.UNSUPPORTED;
 		}
@@ -224,9 +224,13 @@ public final class CommitGate implements Fence {
 			throw new SQLException("The transaction was not committed, because an earlier commit under lock '" + key
 					+ "' is still under way. It can be retried", JdbcFence.CONFLICT_SQL_STATE, failure);
 		}
-		throw new SQLTransactionRollbackException("The transaction was not committed, because a statement for the"
-				+ " advisory lock of '" + key + "' failed (" + reason + "). It can be retried. If the database has no"
-				+ " advisory locks, set dlock.fence.table", JdbcFence.CONFLICT_SQL_STATE, failure);
+		throw new SQLTransactionRollbackException(
+				"""
+						The transaction was not committed, because a statement for the advisory lock of '%s' failed (%s). It can \
+						be retried. If it keeps failing, acquire the lock before the transaction begins or, if the database has \
+						no advisory locks, set dlock.fence.table"""
+					.formatted(key, reason),
+				JdbcFence.CONFLICT_SQL_STATE, failure);
 	}
 
 	private void warnOnce(String reason) {

@@ -1,6 +1,7 @@
 package io.dlock.internal.transaction;
 
 import java.sql.Connection;
+import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
@@ -290,6 +291,16 @@ class CommitGateTests {
 			}
 		}
 		assertThat(balance()).isEqualTo(20);
+	}
+
+	/** The driver reports such a connection as load balanced. */
+	@Test
+	void replicationUrlKeepsAdvisoryLocks() throws SQLException {
+		assumeTrue(server.url().startsWith("jdbc:mysql"), "The URL is specific to MySQL's driver");
+		String url = server.url().replaceFirst("//([^/]*)", "replication://$1,localhost:" + server.port());
+		try (Connection connection = DriverManager.getConnection(url, "dlock", "")) {
+			assertThat(Dialect.of(connection).advisoryLocks(connection)).isNotNull();
+		}
 	}
 
 	@Test
