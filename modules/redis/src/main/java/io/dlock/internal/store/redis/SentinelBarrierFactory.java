@@ -1,5 +1,7 @@
 package io.dlock.internal.store.redis;
 
+import java.util.Set;
+
 import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
 import io.dlock.internal.store.redis.sentinel.SentinelListener;
 import io.dlock.internal.store.redis.sentinel.SentinelMonitor;
@@ -26,6 +28,11 @@ final class SentinelBarrierFactory {
 	SentinelBarrierFactory(RedisKeys keys, int sentinelCount) {
 		this.keys = keys;
 		this.witnesses = new SentinelWitnesses(sentinelCount);
+	}
+
+	/** See {@link SentinelListener#onSentinels}. */
+	void onSentinels(Set<String> names, int count) {
+		this.witnesses.onSentinels(names, count);
 	}
 
 	/** See {@link SentinelListener#onReport}. */

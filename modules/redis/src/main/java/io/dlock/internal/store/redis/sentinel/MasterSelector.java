@@ -5,6 +5,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 
 import org.jspecify.annotations.Nullable;
@@ -32,10 +33,10 @@ final class MasterSelector {
 	/** A sentinel that has been silent for longer than this has no vote. */
 	private static final Duration REPORT_LIFETIME = Duration.ofMillis(500);
 
-	/** The number of configured sentinels, whether or not they have ever responded. */
-	private final int sentinels;
+	/** The number of sentinels that count, whether or not they have ever responded. */
+	private int sentinels;
 
-	/** The latest report of each sentinel, by the address of the sentinel. */
+	/** The latest report of each sentinel, by the name of the sentinel. */
 	private final Map<String, Report> reports = new HashMap<>();
 
 	private @Nullable MasterConfiguration master;
@@ -55,6 +56,12 @@ final class MasterSelector {
 
 	MasterSelector(int sentinels) {
 		this.sentinels = sentinels;
+	}
+
+	/** See {@link SentinelListener#onSentinels}. */
+	void setSentinels(Set<String> names, int count) {
+		this.reports.keySet().retainAll(names);
+		this.sentinels = count;
 	}
 
 	/**
@@ -192,11 +199,6 @@ final class MasterSelector {
 	/** Returns the selected master, or {@code null} if no sentinel is responding. */
 	@Nullable MasterConfiguration master(long now) {
 		return freshReports(now).isEmpty() ? null : this.master;
-	}
-
-	/** Returns the number of sentinels that have ever reported a master. */
-	int reportCount() {
-		return this.reports.size();
 	}
 
 	/** Returns whether the given server is the selected master. */
