@@ -1,5 +1,6 @@
 package io.dlock.internal.store.redis;
 
+import java.util.Objects;
 import java.util.Set;
 
 import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
@@ -11,7 +12,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Creates the {@link ConfirmationBarrier} for each connection to a Sentinel master, and
  * passes the reports of the sentinels to the latest one. It keeps what must outlive a
- * barrier: the {@link SentinelWitnesses} and the number of replicas in sync.
+ * barrier: the {@link SentinelWitnesses}, the {@link RecentReplicas} and the number of
+ * replicas in sync.
  */
 final class SentinelBarrierFactory {
 
@@ -19,11 +21,13 @@ final class SentinelBarrierFactory {
 
 	private final SentinelWitnesses witnesses;
 
+	private final RecentReplicas recent = new RecentReplicas();
+
 	/** The barrier of the latest connections, if writes are confirmed. */
 	private volatile @Nullable ConfirmationBarrier barrier;
 
-	/** Outlives a reconnect to the same master. Confined to the connector thread. */
-	private @Nullable Replicas replicas;
+	/** Outlives a reconnect to the same master. Written by the connector thread. */
+	private volatile @Nullable Replicas replicas;
 
 	SentinelBarrierFactory(RedisKeys keys, int sentinelCount) {
 		this.keys = keys;
@@ -38,6 +42,11 @@ final class SentinelBarrierFactory {
 	/** See {@link SentinelListener#onReport}. */
 	void onReport(String sentinel, SentinelReport report) {
 		this.witnesses.onReport(sentinel, report, System.nanoTime());
+		Replicas known = this.replicas;
+		if (known != null) {
+			this.recent.onSeen(known.inSync().count(), System.nanoTime());
+			this.witnesses.namedSince(known.master()).ifPresent(this.recent::onMasterNamed);
+		}
 		ConfirmationBarrier latest = this.barrier;
 		if (latest != null) {
 			latest.onWitnessReport();
@@ -53,7 +62,8 @@ final class SentinelBarrierFactory {
 	/** Creates a barrier, which receives the reports of the sentinels from now on. */
 	WriteBarrier create(ServerConnections connections, MasterConfiguration master, SentinelMonitor monitor,
 			ConfirmationSettings confirmation, ConfirmationLogger confirmationLogger) {
-		ReplicatedMaster monitored = new MonitoredMaster(connections, master, monitor, this.witnesses, this.keys);
+		ReplicatedMaster monitored = new MonitoredMaster(connections, master, monitor, this.witnesses, this.recent,
+				this.keys);
 		ConfirmationBarrier created = new ConfirmationBarrier(connections, monitored, replicasOf(master), confirmation,
 				confirmationLogger);
 		this.barrier = created;
@@ -67,6 +77,10 @@ final class SentinelBarrierFactory {
 		int count = this.witnesses.initialReplicas();
 		if (known != null) {
 			count = master.isFailoverFrom(known.master()) ? 0 : known.inSync().count();
+		}
+		if (known == null || master.isFailoverFrom(known.master())) {
+			// Any replica that the sentinels know may be about to connect to this master.
+			this.recent.onSeen(Objects.requireNonNullElse(this.witnesses.knownReplicas(), 0), System.nanoTime());
 		}
 		InSyncReplicas inSync = new InSyncReplicas(count);
 		this.replicas = new Replicas(master, inSync);
