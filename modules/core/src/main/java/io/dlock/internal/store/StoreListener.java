@@ -38,6 +38,13 @@ public interface StoreListener {
 	}
 
 	/**
+	 * Signals that a {@linkplain #serverLost() lost server} may be restarting, so held
+	 * locks must be renewed as soon as it is back.
+	 */
+	default void serverMayRestart() {
+	}
+
+	/**
 	 * Runs a log statement. The engine uses another thread, because a blocked appender
 	 * must not delay renewals.
 	 */

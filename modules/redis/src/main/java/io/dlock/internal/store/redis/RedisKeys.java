@@ -29,7 +29,12 @@ record RedisKeys(String prefix) {
 	 * Returns a key that exists only within {@code mark.lua}. The tag selects its slot.
 	 */
 	String marker(int tag) {
-		return lock(Integer.toString(tag)) + ":marker";
+		return markerBeside(lock(Integer.toString(tag)));
+	}
+
+	/** Returns a marker in the slot of the given lock. */
+	static String markerBeside(String lockKey) {
+		return lockKey + ":marker";
 	}
 
 	/** Returns all keys of a lock, in the order that the scripts expect. */
