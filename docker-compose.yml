@@ -27,7 +27,7 @@ services:
       PORT: 6379
     command: >-
       redis-server --port 6379 --appendonly yes --maxmemory-policy noeviction
-      --min-replicas-to-write 1 --min-replicas-max-lag 2 --repl-diskless-sync-delay 0
+      --repl-diskless-sync-delay 0
 
   replica-1:
     <<: *redis
@@ -36,7 +36,7 @@ services:
       PORT: 6380
     command: >-
       redis-server --port 6380 --appendonly yes --maxmemory-policy noeviction
-      --min-replicas-to-write 1 --min-replicas-max-lag 2 --repl-diskless-sync-delay 0 --replicaof 127.0.0.1 6379
+      --repl-diskless-sync-delay 0 --replicaof 127.0.0.1 6379
 
   replica-2:
     <<: *redis
@@ -45,7 +45,7 @@ services:
       PORT: 6381
     command: >-
       redis-server --port 6381 --appendonly yes --maxmemory-policy noeviction
-      --min-replicas-to-write 1 --min-replicas-max-lag 2 --repl-diskless-sync-delay 0 --replicaof 127.0.0.1 6379
+      --repl-diskless-sync-delay 0 --replicaof 127.0.0.1 6379
 
   sentinel-1:
     <<: *redis

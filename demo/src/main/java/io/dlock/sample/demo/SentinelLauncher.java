@@ -16,8 +16,6 @@ final class SentinelLauncher {
 	static final String SERVER_SETTINGS = """
 			appendonly yes
 			maxmemory-policy noeviction
-			min-replicas-to-write 1
-			min-replicas-max-lag 2
 			repl-diskless-sync-delay 0
 			""";
 
@@ -55,7 +53,7 @@ final class SentinelLauncher {
 				startNode(replica, SERVER_SETTINGS);
 			}
 			// A sentinel that started earlier would find the replicas 10 seconds later.
-			this.firstMaster.await(master, (node) -> "2".equals(node.info().get("min_slaves_good_slaves")));
+			this.firstMaster.await(master, SentinelLauncher::hasTwoOnlineReplicas);
 			for (RedisNode sentinel : this.group.sentinels()) {
 				startNode(sentinel, sentinelSettings(this.firstMaster.port()));
 			}
@@ -65,6 +63,10 @@ final class SentinelLauncher {
 			this.supervisor.close();
 			throw ex;
 		}
+	}
+
+	private static boolean hasTwoOnlineReplicas(RedisNode master) {
+		return master.info().values().stream().filter((value) -> value.contains("state=online")).count() == 2;
 	}
 
 	private void assertSupportedVersion() throws UnavailableException {

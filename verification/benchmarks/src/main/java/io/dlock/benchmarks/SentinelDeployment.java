@@ -54,8 +54,7 @@ final class SentinelDeployment implements RedisDeployment {
 		List<RedisServer> servers = new ArrayList<>(deployment.replicas);
 		servers.add(deployment.master);
 		for (RedisServer server : servers) {
-			server.execute("CONFIG", "SET", "min-replicas-to-write", "1", "min-replicas-max-lag", "2",
-					"repl-diskless-sync-delay", "0");
+			server.execute("CONFIG", "SET", "repl-diskless-sync-delay", "0");
 		}
 		for (RedisServer sentinel : deployment.sentinels) {
 			sentinel.execute("SENTINEL", "SET", MASTER_NAME, "down-after-milliseconds", "2000", "failover-timeout",

@@ -54,7 +54,6 @@ class BlockedLogTests {
 
 		set.replaceMaster();
 		awaitTwoRenewals(lease);
-		set.configure("min-replicas-to-write", "0");
 		set.replicas().forEach(RedisServer::kill);
 		set.sentinels().get(2).kill();
 		awaitTwoRenewals(lease);

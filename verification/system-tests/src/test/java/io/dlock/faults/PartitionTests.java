@@ -41,8 +41,8 @@ class PartitionTests {
 	}
 
 	@Test
-	void callsOverlapWithoutConfirmationDespiteRecommendedSettings() throws Exception {
-		PrivateNetwork.run(RecommendedSettingsWithoutConfirmation.class);
+	void callsOverlapWithoutConfirmationDespiteMinReplicas() throws Exception {
+		PrivateNetwork.run(MinReplicasWithoutConfirmation.class);
 	}
 
 	@Test
@@ -144,11 +144,12 @@ class PartitionTests {
 	}
 
 	/** The master grants locks until {@code min-replicas-max-lag} has passed. */
-	static class RecommendedSettingsWithoutConfirmation implements Scenario {
+	static class MinReplicasWithoutConfirmation implements Scenario {
 
 		@Override
 		public void run(PrivateNetwork network) throws Exception {
 			try (Zones zones = new Zones(network)) {
+				zones.redis().requireReplicaForWrites();
 				zones.startInstances(WITHOUT_CONFIRMATION);
 				partitionUntilMajorityWorks(zones);
 				assertThat(zones.longestOverlap(Kind.CALL)).as("overlap of calls").isPositive();

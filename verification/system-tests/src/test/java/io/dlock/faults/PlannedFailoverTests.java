@@ -50,7 +50,8 @@ class PlannedFailoverTests {
 	@Test
 	void guaranteesHoldWithDefaultSyncDelay() throws Exception {
 		try (SentinelSet set = SentinelSet.start()) {
-			set.configure("repl-diskless-sync-delay", "5");
+			set.useRedisDefaults();
+			set.requireReplicaForWrites();
 			assertGuaranteesHold(set, Duration.ofSeconds(15), SentinelSet::replaceMaster);
 		}
 	}
@@ -84,7 +85,6 @@ class PlannedFailoverTests {
 	@Test
 	void guaranteesHoldWithOneReplicaThatIsNotRequired() throws Exception {
 		try (SentinelSet set = SentinelSet.start(1)) {
-			set.configure("min-replicas-to-write", "0");
 			assertGuaranteesHold(set, Duration.ofSeconds(10), SentinelSet::replaceMaster);
 		}
 	}

@@ -32,9 +32,7 @@ import static org.awaitility.Awaitility.await;
 
 /**
  * Tests that the confirmation of grants and renewals does not turn a routine fault into
- * an outage. The instances use the default TTL and command timeout. The tests that leave
- * a master without replicas use Redis's defaults, because {@code min-replicas-to-write}
- * would make it reject all writes.
+ * an outage. The instances use the default TTL and command timeout.
  */
 @Tag("slow")
 class SentinelAvailabilityTests {

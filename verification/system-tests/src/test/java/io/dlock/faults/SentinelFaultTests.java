@@ -2,6 +2,7 @@ package io.dlock.faults;
 
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 import io.dlock.Leadership;
@@ -127,6 +128,27 @@ class SentinelFaultTests {
 		}
 		TestApplications.awaitRenewal(lease);
 		lease.close();
+	}
+
+	/**
+	 * The former master accepts the write, but the promoted replica never confirms it.
+	 */
+	@Test
+	void instanceThatMissesPlannedFailoverAcquiresNothing() throws Exception {
+		SentinelSet set = this.applications.sentinels();
+		set.delayDemotion();
+		List<TcpProxy> proxies = set.sentinels().stream().map(this.applications::proxy).toList();
+		String[] addresses = proxies.stream().map((proxy) -> "127.0.0.1:" + proxy.port()).toArray(String[]::new);
+		TestApplication node = this.applications
+			.start("node", TestApplications.storeProperties(set.masterName(), addresses))
+			.awaitConnected();
+		await().until(() -> canAcquire(node));
+		proxies.forEach(TcpProxy::pause);
+		RedisServer former = set.replaceMaster();
+		assertThat(former.cli("DEL", "unused")).as("a write to the former master").isEqualTo("0");
+		assertThat(canAcquire(node)).isFalse();
+		proxies.forEach(TcpProxy::resume);
+		await().until(() -> canAcquire(node));
 	}
 
 	private static boolean isMaster(RedisServer server) {

@@ -3,7 +3,6 @@ package io.dlock.internal.store.redis;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Collectors;
 
 import io.dlock.Lease;
 import io.dlock.autoconfigure.DlockBoot3HealthAutoConfiguration;
@@ -68,7 +67,7 @@ class SentinelSecurityTests {
 			assertThat(other.lock("orders").tryLock()).isFalse();
 		}
 		other.lock("orders").acquire().close();
-		assertThat(output).doesNotContain("auth-pass", "quorum", "down-after-milliseconds");
+		assertThat(output).doesNotContain("auth-pass", "quorum", "down-after-milliseconds", "discover");
 	}
 
 	@Test
@@ -116,8 +115,7 @@ class SentinelSecurityTests {
 	/** The long TTL allows for a slow failover on a busy machine. */
 	private TestApplication startApplication() throws IOException {
 		List<String> properties = new ArrayList<>(documented("credentials").lines().toList());
-		properties.add("dlock.sentinel.nodes="
-				+ this.sentinels.stream().map(RedisServer::address).collect(Collectors.joining(",")));
+		properties.add("dlock.sentinel.nodes=" + this.sentinels.get(0).address());
 		properties.add("dlock.ttl=1m");
 		return this.applications.run(Health.class, properties.toArray(String[]::new)).awaitConnected();
 	}

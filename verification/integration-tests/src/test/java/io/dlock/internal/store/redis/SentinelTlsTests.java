@@ -15,7 +15,11 @@ import io.dlock.testing.application.TestApplications;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.RegisterExtension;
+
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -25,9 +29,11 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 /**
  * Tests failovers with the TLS configuration from {@code sentinel.md}, and a certificate
  * that contains no IP address. Only the test itself uses the servers' plaintext ports.
+ * The applications list one sentinel, and discover the others.
  */
 @Tag("slow")
 @Tag("boot3")
+@ExtendWith(OutputCaptureExtension.class)
 class SentinelTlsTests {
 
 	@RegisterExtension
@@ -48,10 +54,11 @@ class SentinelTlsTests {
 
 	@Test
 	void lockSurvivesFailoverWithDocumentedConfiguration() throws Exception {
-		RedisServer master = startServers(documented("server names"));
+		RedisServer master = startServers(documented("server names"), documented("sentinel names"));
 		TestApplication holder = startApplication();
 		TestApplication other = startApplication();
 		try (Lease lease = holder.lock("orders").acquire()) {
+			this.sentinels.values().iterator().next().kill();
 			master.kill();
 			holder.awaitConnected();
 			other.awaitConnected();
@@ -62,9 +69,11 @@ class SentinelTlsTests {
 	}
 
 	@Test
-	void failoverToServerThatAnnouncesNoHostNameSuggestsRemedy() throws Exception {
-		RedisServer master = startServers("");
+	void addressesThatCertificateLacksAreReportedWithRemedies(CapturedOutput output) throws Exception {
+		RedisServer master = startServers("", documented("sentinel names").replaceAll("sentinel announce-ip.*", ""));
 		TestApplication application = startApplication();
+		await().untilAsserted(() -> assertThat(output).containsOnlyOnce("'sentinel announce-ip'"));
+		application.lock("imports").acquire().close();
 		master.kill();
 		await().untilAsserted(() -> assertThatExceptionOfType(LockStoreUnavailableException.class)
 			.isThrownBy(() -> application.lock("orders").tryLock())
@@ -73,8 +82,8 @@ class SentinelTlsTests {
 	}
 
 	/** Starts a master, which it returns, two replicas and three sentinels. */
-	private RedisServer startServers(String names) throws Exception {
-		String settings = documented("replication") + names;
+	private RedisServer startServers(String serverNames, String sentinelNames) throws Exception {
+		String settings = documented("replication") + serverNames;
 		RedisServer master = this.applications.closeAfterTest(RedisServer.startWith(tls(this.masterPort) + settings));
 		for (int i = 0; i < 2; i++) {
 			RedisServer replica = this.applications.closeAfterTest(RedisServer
@@ -84,7 +93,7 @@ class SentinelTlsTests {
 		String timeouts = documented("sentinel").replaceFirst("sentinel monitor .*", "");
 		for (int i = 0; i < 3; i++) {
 			int port = PortAllocator.freePort();
-			RedisServer sentinel = RedisServer.startSentinel(tls(port), documented("sentinel names"), timeouts);
+			RedisServer sentinel = RedisServer.startSentinel(tls(port), sentinelNames, timeouts);
 			this.sentinels.put("localhost:" + port, this.applications.closeAfterTest(sentinel));
 		}
 		await().untilAsserted(() -> assertThat(this.sentinels.values())
@@ -106,7 +115,7 @@ class SentinelTlsTests {
 	/** The long TTL allows for a slow failover on a busy machine. */
 	private TestApplication startApplication() {
 		return this.applications
-			.run("dlock.sentinel.nodes=" + String.join(",", this.sentinels.keySet()), "dlock.ttl=1m",
+			.run("dlock.sentinel.nodes=" + this.sentinels.keySet().iterator().next(), "dlock.ttl=1m",
 					"dlock.ssl.bundle=locks",
 					"spring.ssl.bundle.pem.locks.truststore.certificate=" + this.certificate.pem().toUri())
 			.awaitConnected();
