@@ -51,16 +51,16 @@ class RenewalTests {
 	}
 
 	@Test
-	void confirmationSendsRenewalOnlyAfterHeadStart() {
+	void revalidationSendsRenewalOnlyAfterHeadStart() {
 		HeldLease lease = ((LeaseHandle) hold("a")).lease();
 		this.fixture.time.advance(Duration.ofMillis(200));
-		assertThat(lease.confirm()).isDone();
+		assertThat(lease.revalidate()).isDone();
 		assertThat(this.fixture.store.isIdle()).isTrue();
 		this.fixture.time.advance(Duration.ofMillis(1));
-		CompletableFuture<Void> first = lease.confirm();
+		CompletableFuture<Void> first = lease.revalidate();
 		StubLockStore.Renew renewal = this.fixture.nextRenewal();
 		this.fixture.time.advance(Duration.ofMillis(201));
-		CompletableFuture<Void> second = lease.confirm();
+		CompletableFuture<Void> second = lease.revalidate();
 		assertThat(this.fixture.store.isIdle()).isTrue();
 		renewal.renewed();
 		assertThat(first).isDone();

@@ -30,10 +30,10 @@ import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.verify;
 
 /**
- * Tests for the confirmation that a commit without a fence table needs from the store.
+ * Tests for the revalidation that a commit without a fence table needs from the store.
  * While the store is unavailable, a commit that asks for one cannot complete.
  */
-class LeaseConfirmationTests {
+class LeaseRevalidationTests {
 
 	private final InMemoryLocks locks = new InMemoryLocks();
 
@@ -50,7 +50,7 @@ class LeaseConfirmationTests {
 	@BeforeEach
 	void start() {
 		this.jdbc.execute("CREATE TABLE payment (id INT)");
-		this.binding.enableConfirmation();
+		this.binding.enableRevalidation();
 		JdbcTransactionManager manager = new JdbcTransactionManager(this.database);
 		this.binding.register(manager);
 		this.transaction.setTransactionManager(manager);
@@ -88,18 +88,18 @@ class LeaseConfirmationTests {
 	}
 
 	@Test
-	void largeCommitRequestsEachConfirmationOnlyOnce() {
+	void largeCommitRequestsEachRevalidationOnlyOnce() {
 		List<TransactionalLease> leases = IntStream.range(0, 500).mapToObj((i) -> mockLease("item:" + i)).toList();
 		this.binding.setThreadLeases(() -> leases, List::of, () -> 0);
 		this.transaction.executeWithoutResult((status) -> this.jdbc.update("INSERT INTO payment VALUES (1)"));
 		assertThat(payments()).isOne();
-		leases.forEach((lease) -> verify(lease).confirm());
+		leases.forEach((lease) -> verify(lease).revalidate());
 	}
 
 	private static TransactionalLease mockLease(String key) {
 		TransactionalLease lease = mock(TransactionalLease.class);
 		given(lease.key()).willReturn(key);
-		given(lease.confirm()).willReturn(CompletableFuture.completedFuture(null));
+		given(lease.revalidate()).willReturn(CompletableFuture.completedFuture(null));
 		return lease;
 	}
 
@@ -108,7 +108,7 @@ class LeaseConfirmationTests {
 		Thread thread = new Thread(payment);
 		thread.start();
 		await().until(() -> Stream.of(thread.getStackTrace())
-			.anyMatch((frame) -> frame.getMethodName().equals("awaitConfirmation")));
+			.anyMatch((frame) -> frame.getMethodName().equals("awaitRevalidation")));
 		assertThat(payments()).isZero();
 		return payment;
 	}
