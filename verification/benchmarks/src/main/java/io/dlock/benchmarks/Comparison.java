@@ -3,6 +3,7 @@ package io.dlock.benchmarks;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -38,6 +39,12 @@ public final class Comparison implements AutoCloseable {
 
 	private static final int MAX_KEYS = 700;
 
+	private static final int ACCOUNTS = 10_000;
+
+	/** At MySQL's default level, a lock cannot follow the first statement. */
+	private static final Map<String, Object> READ_COMMITTED = Map.of("spring.datasource.hikari.transaction-isolation",
+			"TRANSACTION_READ_COMMITTED");
+
 	private final Deployment store;
 
 	private final DatabaseDeployment database;
@@ -61,7 +68,7 @@ public final class Comparison implements AutoCloseable {
 					new BaselineClassLoader(baseline).loadClass(MeasuredApplication.class.getName()));
 		}
 		database.execute("CREATE TABLE account (id INT PRIMARY KEY, balance BIGINT NOT NULL)");
-		database.execute(IntStream.range(0, MAX_KEYS)
+		database.execute(IntStream.range(0, ACCOUNTS)
 			.mapToObj((id) -> "(" + id + ", 0)")
 			.collect(Collectors.joining(", ", "INSERT INTO account VALUES ", "")));
 	}
@@ -72,7 +79,7 @@ public final class Comparison implements AutoCloseable {
 	 */
 	public static void main(String[] args) throws Exception {
 		Assert.isTrue(args.length > 2, "Usage: redis|sentinel|cluster|jdbc postgres|mariadb|mysql "
-				+ "interfaces|threads|handover|fencing|large|jpa...");
+				+ "interfaces|threads|handover|fencing|large|jpa|entities...");
 		try (DatabaseDeployment database = new DatabaseDeployment(args[1], DELAY_MICROS);
 				Deployment redis = args[0].equals("jdbc") ? null : startRedis(args[0]);
 				Comparison comparison = new Comparison((redis != null) ? redis : database, database)) {
@@ -81,9 +88,13 @@ public final class Comparison implements AutoCloseable {
 					case "interfaces" -> comparison.compareInterfaces();
 					case "threads" -> comparison.compareThreads();
 					case "handover" -> comparison.compareHandovers();
-					case "fencing" -> comparison.compareFencing(false, 1, 23);
-					case "large" -> comparison.compareFencing(false, MAX_KEYS);
-					case "jpa" -> comparison.compareFencing(true, 1, 23, 170);
+					case "fencing" -> {
+						comparison.compareFencing(false, Map.of(), 1);
+						comparison.compareFencing(false, READ_COMMITTED, 1, 23);
+					}
+					case "large" -> comparison.compareFencing(false, READ_COMMITTED, MAX_KEYS);
+					case "jpa" -> comparison.compareFencing(true, READ_COMMITTED, 1, 23, 170);
+					case "entities" -> comparison.compareLoadedEntities(1, 50, ACCOUNTS);
 					default -> throw new IllegalArgumentException("Unknown section '" + section + "'");
 				}
 				comparison.close();
@@ -120,6 +131,11 @@ public final class Comparison implements AutoCloseable {
 				.forEach(
 						(name, call) -> plain.add(name + build, (thread) -> call.accept(newKey(), Comparison::noWork)));
 		});
+		if (this.store instanceof RedisDeployment) {
+			Instance unfenced = start(MeasuredApplication.class, false, Map.of("dlock.fence.advisory-locks", false));
+			BiConsumer<String, Runnable> call = unfenced.call("@WithLock");
+			transactional.add("@WithLock, no fencing", (thread) -> call.accept(newKey(), unfenced.work(thread)));
+		}
 		run(plain);
 		run(transactional);
 	}
@@ -144,7 +160,8 @@ public final class Comparison implements AutoCloseable {
 					table.add(name, (thread) -> peer.run(keys.get(), Comparison::noWork));
 				}
 			});
-			run(table);
+			// With two busy cores, the compiler needs about a minute.
+			table.run(this.store, this.database, oneKey ? ROUNDS : 5 * ROUNDS, ROUNDS);
 		}
 	}
 
@@ -192,15 +209,17 @@ public final class Comparison implements AutoCloseable {
 	 * One transaction runs under several keys, with each kind of fencing. It updates one
 	 * row with JDBC, and an entity for each key with JPA.
 	 */
-	private void compareFencing(boolean jpa, int... sizes) throws Exception {
+	private void compareFencing(boolean jpa, Map<String, Object> settings, int... sizes) throws Exception {
 		Map<String, Instance> instances = new LinkedHashMap<>();
-		startBuilds(jpa, Map.of()).forEach((build, instance) -> instances.put(", default" + build, instance));
+		startBuilds(jpa, settings).forEach((build, instance) -> instances.put(", default" + build, instance));
 		if (this.store instanceof RedisDeployment) {
-			startBuilds(jpa, Map.of("dlock.fence.table", "dlock_fence"))
-				.forEach((build, instance) -> instances.put(", fence table" + build, instance));
+			Map<String, Object> withTable = new HashMap<>(settings);
+			withTable.put("dlock.fence.table", "dlock_fence");
+			startBuilds(jpa, withTable).forEach((build, instance) -> instances.put(", fence table" + build, instance));
 		}
 		for (int size : sizes) {
-			Table table = new Table((jpa ? "JPA" : "JDBC") + " transaction, keys: " + size, 1, Duration.ofMillis(150));
+			Table table = new Table((jpa ? "JPA" : "JDBC") + " transaction"
+					+ (settings.isEmpty() ? "" : ", READ_COMMITTED") + ", keys: " + size, 1, Duration.ofMillis(150));
 			instances.forEach((variant, instance) -> {
 				IntConsumer work = (index) -> {
 					if (jpa || index == 0) {
@@ -211,12 +230,26 @@ public final class Comparison implements AutoCloseable {
 				calls.forEach((name, call) -> table.add(name + variant,
 						(thread) -> call.accept(Stream.generate(this::newKey).limit(size).toList(), work)));
 			});
-			table.run(this.store, this.database, (size > 100) ? 3 : ROUNDS);
+			table.run(this.store, this.database, (size > 100) ? 1 : ROUNDS, (size > 100) ? 3 : ROUNDS);
+		}
+	}
+
+	/** A JPA transaction loads several entities, and updates one of them under a lock. */
+	private void compareLoadedEntities(int... sizes) throws Exception {
+		Map<String, Instance> instances = startBuilds(true, READ_COMMITTED);
+		Map<String, Object> unchecked = new HashMap<>(READ_COMMITTED);
+		unchecked.put("dlock.jpa.check-entities", false);
+		instances.put(", no check", start(MeasuredApplication.class, true, unchecked));
+		for (int size : sizes) {
+			Table table = new Table("JPA transaction, entities: " + size, 1, Duration.ofMillis(150));
+			instances.forEach((variant, instance) -> instance.<String, Integer>calls("entityInterfaces")
+				.forEach((name, call) -> table.add(name + variant, (thread) -> call.accept(newKey(), size))));
+			run(table);
 		}
 	}
 
 	private void run(Table table) throws Exception {
-		table.run(this.store, this.database, ROUNDS);
+		table.run(this.store, this.database, ROUNDS, ROUNDS);
 	}
 
 	private static void noWork() {
@@ -228,17 +261,19 @@ public final class Comparison implements AutoCloseable {
 
 	private Map<String, Instance> startBuilds(boolean jpa, Map<String, Object> settings) {
 		Map<String, Instance> instances = new LinkedHashMap<>();
-		this.builds.forEach((build, source) -> {
-			ConfigurableApplicationContext context = new ApplicationBuilder(source).with(this.database.properties())
-				.with(this.store.properties())
-				.with(Map.of("benchmark.name", this.ids.getAndIncrement()))
-				.with(settings)
-				.withJpa(jpa)
-				.start();
-			this.cleanup.push(context::close);
-			instances.put(build, new Instance(context, context.getBean("transaction", IntConsumer.class)));
-		});
+		this.builds.forEach((build, source) -> instances.put(build, start(source, jpa, settings)));
 		return instances;
+	}
+
+	private Instance start(Class<?> source, boolean jpa, Map<String, Object> settings) {
+		ConfigurableApplicationContext context = new ApplicationBuilder(source).with(this.database.properties())
+			.with(this.store.properties())
+			.with(Map.of("benchmark.name", this.ids.getAndIncrement()))
+			.with(settings)
+			.withJpa(jpa)
+			.start();
+		this.cleanup.push(context::close);
+		return new Instance(context, context.getBean("transaction", IntConsumer.class));
 	}
 
 	private Map<String, LockClient> connectPeers() {

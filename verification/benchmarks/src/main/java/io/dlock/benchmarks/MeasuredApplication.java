@@ -8,6 +8,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 
@@ -126,6 +127,30 @@ class MeasuredApplication {
 		}));
 		calls.put("run() in the transaction",
 				(keys, work) -> unlocked.accept(keys, (i) -> locks.obtain(keys.get(i)).run(() -> work.accept(i))));
+		return calls;
+	}
+
+	/** Returns the ways to load a number of entities and update one under a key. */
+	@Bean
+	Map<String, BiConsumer<String, Integer>> entityInterfaces(LockRegistry locks, TransactionTemplate transactions,
+			ObjectProvider<EntityManager> jpa) {
+		EntityManager entities = jpa.getIfAvailable();
+		if (entities == null) {
+			return Map.of();
+		}
+		BiConsumer<Integer, Consumer<Runnable>> transaction = (size, around) -> transactions
+			.executeWithoutResult((status) -> {
+				entities.createQuery("from Account where id < :size", Account.class)
+					.setParameter("size", size)
+					.getResultList();
+				around.accept(() -> entities.find(Account.class, 0).balance++);
+			});
+		Map<String, BiConsumer<String, Integer>> calls = new LinkedHashMap<>();
+		calls.put("No lock", (key, size) -> transaction.accept(size, Runnable::run));
+		calls.put("Lock, then load",
+				(key, size) -> locks.obtain(key).run(() -> transaction.accept(size, Runnable::run)));
+		calls.put("Load, then lock",
+				(key, size) -> transaction.accept(size, (work) -> locks.obtain(key).run(work::run)));
 		return calls;
 	}
 

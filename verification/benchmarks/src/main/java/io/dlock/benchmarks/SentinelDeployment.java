@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 import org.redisson.config.Config;
 
@@ -91,6 +92,14 @@ final class SentinelDeployment implements RedisDeployment {
 	public Map<String, Object> properties() {
 		return Map.of("dlock.store", "redis", "dlock.sentinel.master", MASTER_NAME, "dlock.sentinel.nodes",
 				String.join(",", sentinelAddresses()));
+	}
+
+	@Override
+	public Map<String, Supplier<LockClient>> peers() {
+		Map<String, Supplier<LockClient>> peers = RedisDeployment.super.peers();
+		peers.put("dlock, one sentinel listed",
+				() -> connectDlock(Map.of("dlock.sentinel.nodes", sentinelAddresses().get(0))));
+		return peers;
 	}
 
 	@Override

@@ -47,10 +47,9 @@ final class Table {
 	}
 
 	/** Warms the candidates up, measures them and prints the results. */
-	void run(Deployment store, Deployment database, int rounds) throws Exception {
+	void run(Deployment store, Deployment database, int warmUpRounds, int rounds) throws Exception {
 		ExecutorService executor = Executors.newFixedThreadPool(this.threads);
 		try {
-			int warmUpRounds = Math.max(1, rounds - 2);
 			List<Row> order = new ArrayList<>(this.rows);
 			for (int round = -warmUpRounds; round < rounds; round++) {
 				store.setDelayEnabled(round >= 0);
