@@ -85,9 +85,9 @@ jobs:
       - name: Install servers
         run: sudo .ci/install
       - name: Build and test the image
-        run: ./mvnw -B -ntp verify -Pnative,image -pl verification/native-tests -am -Dgroups=aot -Dsmoke.store="$STORE"
+        run: ./mvnw -B -ntp verify -Pnative,image -pl verification/compatibility/native-tests -am -Dgroups=aot -Dsmoke.store="$STORE"
         env:
           STORE: ${{ matrix.store }}
       - name: Print the output of the instances
         if: failure()
-        run: cat verification/native-tests/target/surefire-reports/*-output.txt
+        run: cat verification/compatibility/native-tests/target/surefire-reports/*-output.txt

@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 class KotlinSnippetTests {
 
-	private static final String EXAMPLES = "verification/kotlin-tests/src/test/kotlin/io/dlock/coroutines/DocumentationExamples.kt";
+	private static final String EXAMPLES = "verification/compatibility/kotlin-tests/src/test/kotlin/io/dlock/coroutines/DocumentationExamples.kt";
 
 	@Test
 	void everySnippetIsCompiled() {
