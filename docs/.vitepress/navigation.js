@@ -4,12 +4,13 @@ import { FILES, GROUP_ID, ROOT } from './project.js'
 
 const SECTIONS = {
   Learn: ['getting-started', 'concepts', 'guarantees', 'comparison'],
-  Use: ['jobs', 'recipes', 'locks', 'semaphores', 'listeners', 'leader-election', 'reactive', 'events', 'testing'],
+  Use: ['jobs', 'recipes', 'locks', 'transactions', 'semaphores', 'listeners', 'leader-election', 'reactive', 'events', 'testing'],
   Operate: [
     'operations/checklist',
     'operations/redis',
     'operations/sentinel',
     'operations/database',
+    'operations/failovers',
     'operations/environments',
     'operations/kubernetes',
     'operations/monitoring',

@@ -42,7 +42,8 @@ public interface Permit extends AutoCloseable {
 	 * <p>
 	 * Work should stop for {@link LossReason#MAX_HOLD_EXCEEDED},
 	 * {@link LossReason#REVOKED} and {@link LossReason#SHUTDOWN}. For any other reason,
-	 * it can continue. Close the permit in either case.
+	 * it can continue, but the listener is not invoked again when {@code maxHold}
+	 * elapses. Close the permit in either case.
 	 * @param listener the listener, which receives the reason for the loss
 	 */
 	void onLost(Consumer<LossReason> listener);

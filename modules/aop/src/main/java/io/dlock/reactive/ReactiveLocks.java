@@ -32,6 +32,26 @@ import reactor.core.publisher.Mono;
  * <p>
  * This class is thread-safe.
  *
+ * <h2>Restrictions</h2>
+ * <ul>
+ * <li>The lock or semaphore must not be decorated. A decorated semaphore is rejected, and
+ * a decorated lock is neither reentrant nor held until the commit.
+ * <li>After {@code maxHold}, a cancellation or a shutdown, the next holder can start
+ * while an operator is still blocking. For locks, {@code fromCallable} prevents this
+ * until the lease expires.
+ * <li>A synchronous source inside a transaction or {@code usingWhen} can ignore
+ * cancellation. Apply {@code subscribeOn} directly to that source.
+ * <li>If two concurrent branches of a transaction wait for the same key, the second times
+ * out. Lock before you branch.
+ * <li>A reactive transaction releases its locks before its {@code afterCommit()}
+ * callbacks, unless the method that begins it is locked.
+ * <li>A sink that is completed inside a blocking transaction lets locked calls downstream
+ * join that transaction. Switch threads with {@code publishOn}.
+ * <li>In Kotlin, a nested call in {@code runBlocking(Dispatchers.IO)} does not reenter
+ * the lock of a blocking method, a locked {@code Flow} does not see its collector's
+ * context, and {@code withTimeout} in {@code runTest} expires immediately.
+ * </ul>
+ *
  * @since 0.1.0
  */
 public final class ReactiveLocks {

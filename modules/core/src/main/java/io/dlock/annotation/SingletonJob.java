@@ -82,6 +82,26 @@ import org.springframework.core.annotation.AliasFor;
  * key and durations support <code>${…}</code> placeholders. This annotation can be used
  * as a meta-annotation.
  *
+ * <h2>Interaction with schedulers</h2>
+ * <ul>
+ * <li>By the store's clock, an execution can start up to a second early, so derive dates
+ * from {@link io.dlock.context.CurrentJob#scheduledTime()}.
+ * <li>A job's task that is cancelled and submitted to a {@code TaskScheduler} makes
+ * direct calls. Use {@code scheduleCronTask} on the {@code ScheduledTaskRegistrar}
+ * instead.
+ * <li>A wrapper that adds state to a {@code Runnable} job, such as
+ * {@code DelegatingSecurityContextRunnable}, counts as another task. Use a
+ * {@code TaskDecorator}.
+ * <li>If a decorator or an aspect skips the job, its instance stops polling for retries
+ * and missed executions until the task next reaches the job.
+ * <li>An execution of an {@code @Async} job that its executor rejects is not caught up. A
+ * manual execution fails if no scheduler thread is available within five seconds.
+ * <li>Reactive jobs in several beans of one class are discovered only when they first
+ * fire, so their missed executions are not detected.
+ * <li>On Spring Boot 3.5, each Spring Cloud refresh registers the schedules of a proxied
+ * {@code @ConfigurationProperties} bean again, so declare jobs in another bean.
+ * </ul>
+ *
  * @since 0.1.0
  * @see io.dlock.context.CurrentJob
  * @see io.dlock.context.CurrentLock

@@ -28,7 +28,8 @@ import java.lang.annotation.Target;
  * <p>
  * A {@code @Cacheable} hit takes no permit, and the wait precedes the method's own
  * transaction. If the transaction advice of a method surrounds its cache advice, the
- * permit is acquired before both.
+ * permit is acquired before both. A Feign {@code fallback} class inherits the annotation
+ * and waits for a second permit, so use {@code fallbackFactory}.
  * <p>
  * A blocking method can also have {@link WithLock} or {@link SingletonJob}, with another
  * key. The lock is acquired first, and the call fails if the wait for the permit times

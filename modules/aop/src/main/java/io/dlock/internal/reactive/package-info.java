@@ -11,6 +11,20 @@
  * <li>{@link io.dlock.internal.reactive.ReactiveTransactionLeases} keeps them until a
  * reactive transaction completes.
  * </ol>
+ * <p>
+ * The Reactor context takes the place of the thread: it carries the {@code CallContext},
+ * through which nested subscriptions reenter locks. A nested subscription and a
+ * transaction may outlive the call, so each opens its own handle on the lease.
+ * <p>
+ * A reactive method has two advisors. The outer one acquires the locks for each
+ * subscription. The innermost one runs inside the method's own transaction, which keeps
+ * committing after a cancellation, and hands the leases to it.
+ * <p>
+ * A cancelled reactive transaction can commit partially. After a transaction has lost a
+ * lease, its subscription therefore continues for as long as the lock cannot pass to
+ * another holder, and the commit check then rolls it back. A transaction releases its
+ * locks before its {@code afterCommit()} callbacks, because Spring skips the remaining
+ * callbacks after a failure there.
  */
 @NullMarked
 package io.dlock.internal.reactive;

@@ -43,7 +43,6 @@
  * <p>
  * A permit or a read lock takes the same steps, except that its waiter first passes
  * through a {@link SharedWaiterQueue} and then has a dedicated state machine and request.
- * {@code docs/internals/design.md} describes these <em>shared grants</em>.
  * <p>
  * Requests, renewals and releases pass through the {@link CommandQueue}, where a burst
  * waits for its turn without delaying the renewals.
@@ -85,6 +84,74 @@
  * jobs and workers) or a {@link TransactionalLease} (transactions), and the registry as
  * an {@link InternalRegistry}. Only the code that creates or starts the registry refers
  * to {@link DefaultLockRegistry}.
+ *
+ * <h2>Transitions and unknown outcomes</h2>
+ * <p>
+ * A state machine is idle, acquiring or holding, and each event is one atomic transition.
+ * Requests, releases and user code go through {@link DeferredActions}, which runs them in
+ * transition order once the state is unlocked. A release and the next request thus cannot
+ * overtake each other. Renewals and retried releases bypass that queue, because the store
+ * tolerates them in any order.
+ * <p>
+ * A renewal is also how a holder learns of a loss, so its interval is a third of the TTL,
+ * but at most 3.3 seconds. One with an unknown outcome neither extends nor ends the
+ * lease, and is retried until the lease expires.
+ * <p>
+ * A failed request is retried under the same ID while a waiter needs it, and is released
+ * otherwise. The last waiter to leave completes only after that release has been
+ * attempted, because until then the store could still hand the lock over. A release does
+ * not wait for a renewal in flight. If that renewal arrives second and restores the
+ * grant, the release is sent again. If it arrives after its timeout, it can block the
+ * lock for one TTL.
+ * <p>
+ * A lost lease keeps its lock until its work ends, so that cleanup does not overlap with
+ * the next holder. It is no longer renewed, so work that hangs keeps the lock for the
+ * rest of the TTL at most. A leaked lock is logged but not released, because its work may
+ * still be running. {@link ThreadLeases} keeps later requests on the thread from
+ * inheriting it, unless the request's scope ends on another thread.
+ *
+ * <h2>Bursts and outages</h2>
+ * <p>
+ * The {@link CommandQueue} does not affect the protocol, because waiting is equivalent to
+ * sending later: a command is created only when its turn comes. While the store keeps
+ * responding, time in that queue does not count as an outage. A wait ends as follows:
+ * <ul>
+ * <li>Without a timeout, it fails once the store has been unavailable for a TTL, unless
+ * it is an election ({@link Waiter#shouldGiveUp}).
+ * <li>With a timeout and an unknown holder, it ends when both its timeout and the command
+ * timeout have elapsed. It reports a timeout if the store is busy, and an outage
+ * otherwise ({@link Waiter#isTimeoutAnOutage}).
+ * <li>With a timeout and a known holder, it ends at its own timeout, but may await one
+ * final response.
+ * <li>A call that does not wait awaits its turn, and fails after the command timeout if
+ * the store is silent.
+ * <li>A release awaits its turn and the response, and is retried in the background if it
+ * fails.
+ * </ul>
+ * <p>
+ * {@link OutageTracker} explains when an outage starts and ends.
+ *
+ * <h2>Shared grants</h2>
+ * <p>
+ * Semaphores and read-write locks are one mechanism, whose rules in the store are
+ * described by {@link io.dlock.internal.store}. Only the oldest waiters of a key have a
+ * request there. A request carries the age of its waiter, so one that is sent late still
+ * sorts ahead of younger ones. Each submitted waiter has a separate state machine with a
+ * fixed grant ID, and there is no local handover.
+ * <p>
+ * Reentrancy is by key. An exclusive lease satisfies nested requests for either lock,
+ * whereas a read lock satisfies only nested reads. A permit is never bound to a thread or
+ * a transaction, so reentrancy and fencing need no special case for it. Code that runs
+ * work sees only an {@link Admission}. Work continues after its permit has expired, so
+ * {@link OpenPermits} stops it at {@code maxHold} or at shutdown.
+ *
+ * <h2>Events</h2>
+ * <p>
+ * A <em>released</em> event waits for the listeners of <em>acquired</em>. A <em>lost</em>
+ * event does not, because work must stop promptly, and is redelivered if it overtakes
+ * them. After an {@code OutOfMemoryError}, which can drop any task, {@link HeapRecovery}
+ * resumes the renewals and these events. A call that was in progress on an application
+ * thread can still leak its lease.
  */
 @NullMarked
 package io.dlock.internal.core;

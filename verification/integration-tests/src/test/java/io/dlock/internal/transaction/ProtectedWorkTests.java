@@ -50,7 +50,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 /**
- * Tests the table of protected work in {@code docs/locks.md}.
+ * Tests the table of protected work in {@code docs/transactions.md}.
  */
 class ProtectedWorkTests {
 
@@ -71,7 +71,7 @@ class ProtectedWorkTests {
 	}
 
 	private static List<String> row(String phrase) throws IOException {
-		List<String> rows = Files.readAllLines(ProjectFiles.resolve("docs/locks.md"))
+		List<String> rows = Files.readAllLines(ProjectFiles.resolve("docs/transactions.md"))
 			.stream()
 			.dropWhile((line) -> !line.equals("## Protected work"))
 			.dropWhile((line) -> !line.startsWith("|"))
