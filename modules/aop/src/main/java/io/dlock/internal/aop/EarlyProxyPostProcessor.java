@@ -1,8 +1,6 @@
 package io.dlock.internal.aop;
 
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
-import org.springframework.beans.factory.support.MergedBeanDefinitionPostProcessor;
-import org.springframework.beans.factory.support.RootBeanDefinition;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.event.ApplicationEventMulticaster;
 import org.springframework.context.support.AbstractApplicationContext;
@@ -13,11 +11,9 @@ import org.springframework.context.support.AbstractApplicationContext;
  * <p>
  * Spring's own proxy creators return that object immediately, so that later
  * post-processors register schedules and message listeners that bypass the proxy. dlock
- * passes the proxy on instead, and restores the original object here. Spring registers
- * unordered {@link MergedBeanDefinitionPostProcessor}s last, which is the only reason for
- * implementing that interface.
+ * passes the proxy on instead, and restores the original object here.
  */
-public final class EarlyProxyPostProcessor implements MergedBeanDefinitionPostProcessor {
+public final class EarlyProxyPostProcessor implements LatePostProcessor {
 
 	private final LockAnnotationBeanPostProcessor proxyCreator;
 
@@ -26,10 +22,6 @@ public final class EarlyProxyPostProcessor implements MergedBeanDefinitionPostPr
 	public EarlyProxyPostProcessor(LockAnnotationBeanPostProcessor proxyCreator, ConfigurableBeanFactory beanFactory) {
 		this.proxyCreator = proxyCreator;
 		this.beanFactory = beanFactory;
-	}
-
-	@Override
-	public void postProcessMergedBeanDefinition(RootBeanDefinition definition, Class<?> type, String beanName) {
 	}
 
 	@Override

@@ -15,27 +15,17 @@ import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.support.ComposablePointcut;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
-import org.springframework.beans.factory.support.MergedBeanDefinitionPostProcessor;
-import org.springframework.beans.factory.support.RootBeanDefinition;
 
 /**
  * Adds the advice that must run before a call acquires its lock: a
  * {@link PreLockCheckInterceptor} for each security or validation advisor inside the
  * lock. Also makes the advice outside the lock {@linkplain RepeatableAdvice repeatable}.
- * <p>
- * This post-processor needs to see the final advisor chain. Spring registers unordered
- * {@link MergedBeanDefinitionPostProcessor}s last, which is the only reason for
- * implementing that interface.
  *
  * @param exempt identifies the calls that may only be rejected under their lock
  * @param reactiveAdvice supplies the advice for reactive methods
  */
 public record PreLockCheckPostProcessor(Predicate<MethodInvocation> exempt,
-		Supplier<ReactiveAdvice> reactiveAdvice) implements MergedBeanDefinitionPostProcessor {
-
-	@Override
-	public void postProcessMergedBeanDefinition(RootBeanDefinition definition, Class<?> type, String beanName) {
-	}
+		Supplier<ReactiveAdvice> reactiveAdvice) implements LatePostProcessor {
 
 	@Override
 	public Object postProcessAfterInitialization(Object bean, String beanName) {
