@@ -168,13 +168,7 @@ public final class IgnoredAnnotationValidator {
 	private Stream<MergedAnnotation<Annotation>> findAll(AnnotatedElement element) {
 		return MergedAnnotations.from(element, SearchStrategy.TYPE_HIERARCHY)
 			.stream()
-			.filter((annotation) -> parsersOf(annotation).findAny().isPresent());
-	}
-
-	private Stream<LockAnnotationParser> parsersOf(MergedAnnotation<?> annotation) {
-		return this.attributeSource.parsers()
-			.stream()
-			.filter((parser) -> parser.annotationType() == annotation.getType());
+			.filter((annotation) -> this.attributeSource.parsersOf(annotation).findAny().isPresent());
 	}
 
 	private static boolean overrides(MergedAnnotation<?> annotation, MergedAnnotation<?> inherited) {
@@ -189,7 +183,8 @@ public final class IgnoredAnnotationValidator {
 	 * overriding method can replace it without dropping a lock that other code relies on.
 	 */
 	private List<String> keys(MergedAnnotation<?> annotation) {
-		return parsersOf(annotation).flatMap((parser) -> parser.declaredKeys(annotation).stream())
+		return this.attributeSource.parsersOf(annotation)
+			.flatMap((parser) -> parser.declaredKeys(annotation).stream())
 			.filter(StringUtils::hasText)
 			.toList();
 	}

@@ -8,17 +8,19 @@ import org.springframework.core.annotation.MergedAnnotation;
 
 /**
  * Turns one kind of lock annotation into {@link LockAttribute}s.
+ *
+ * @param <A> the type of the annotation
  */
-public interface LockAnnotationParser {
+public interface LockAnnotationParser<A extends Annotation> {
 
 	/** Returns the annotation, which must have a {@code key} attribute. */
-	Class<? extends Annotation> annotationType();
+	Class<A> annotationType();
 
 	/**
 	 * Parses and validates the annotation of a method.
 	 * @throws IllegalStateException if the annotation or the method is invalid
 	 */
-	LockAttribute parse(Method method, TargetBean bean, AttributeResolver resolver);
+	LockAttribute parse(A annotation, Method method, TargetBean bean, AttributeResolver resolver);
 
 	/** Whether a {@link LockInterceptor} acquires the lock when the method is called. */
 	default boolean isIntercepted() {

@@ -1,5 +1,6 @@
 package io.dlock.internal.aop;
 
+import java.lang.annotation.Annotation;
 import java.lang.reflect.Method;
 import java.util.HashMap;
 import java.util.List;
@@ -18,6 +19,7 @@ import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.interceptor.ExposeBeanNameAdvisors;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.core.annotation.MergedAnnotation;
 
 /**
  * Finds and caches the {@link LockAttribute}s of beans. Attributes belong to a bean
@@ -25,7 +27,7 @@ import org.springframework.core.annotation.AnnotatedElementUtils;
  */
 public final class LockAttributeSource {
 
-	private final List<LockAnnotationParser> parsers;
+	private final List<LockAnnotationParser<?>> parsers;
 
 	private final AttributeResolver resolver;
 
@@ -40,12 +42,12 @@ public final class LockAttributeSource {
 	 * several, the first matching parser applies. The parser for {@link WithLock} is
 	 * consulted last.
 	 */
-	public LockAttributeSource(ConfigurableListableBeanFactory beanFactory, LockAnnotationParser... parsers) {
+	public LockAttributeSource(ConfigurableListableBeanFactory beanFactory, LockAnnotationParser<?>... parsers) {
 		this(Stream.concat(Stream.of(parsers), Stream.of(new WithLockAnnotationParser())).toList(),
 				new AttributeResolver(beanFactory));
 	}
 
-	private LockAttributeSource(List<LockAnnotationParser> parsers, AttributeResolver resolver) {
+	private LockAttributeSource(List<LockAnnotationParser<?>> parsers, AttributeResolver resolver) {
 		this.parsers = parsers;
 		this.resolver = resolver;
 	}
@@ -62,8 +64,9 @@ public final class LockAttributeSource {
 		return this.resolver.beanFactory();
 	}
 
-	List<LockAnnotationParser> parsers() {
-		return this.parsers;
+	/** Returns the parser of an annotation, or none if it is not a lock annotation. */
+	Stream<LockAnnotationParser<?>> parsersOf(MergedAnnotation<?> annotation) {
+		return this.parsers.stream().filter((parser) -> parser.annotationType() == annotation.getType());
 	}
 
 	/** Rejects a lock annotation on the type itself. */
@@ -82,7 +85,7 @@ public final class LockAttributeSource {
 	}
 
 	/** Returns the parser of a method that has a lock annotation. */
-	LockAnnotationParser parserOf(Method method) {
+	LockAnnotationParser<?> parserOf(Method method) {
 		return this.parsers.stream()
 			.filter((parser) -> AnnotatedElementUtils.hasAnnotation(method, parser.annotationType()))
 			.findFirst()
@@ -136,9 +139,13 @@ public final class LockAttributeSource {
 	 * @throws InvalidLockAnnotationException if the annotation or the method is invalid
 	 */
 	public LockAttribute parse(Method method, TargetBean bean) {
-		LockAnnotationParser parser = parserOf(method);
+		return parse(parserOf(method), method, bean);
+	}
+
+	private <A extends Annotation> LockAttribute parse(LockAnnotationParser<A> parser, Method method, TargetBean bean) {
 		try {
-			LockAttribute attribute = parser.parse(method, bean, this.resolver);
+			A annotation = AnnotatedElementUtils.findMergedAnnotation(method, parser.annotationType());
+			LockAttribute attribute = parser.parse(Objects.requireNonNull(annotation), method, bean, this.resolver);
 			LockedMethodValidator.validateAsyncMode(method, beanFactory());
 			return attribute;
 		}

@@ -2,18 +2,15 @@ package io.dlock.internal.aop;
 
 import java.lang.reflect.Method;
 import java.time.Duration;
-import java.util.Objects;
 
 import io.dlock.LockOptions;
 import io.dlock.annotation.WithPermit;
 import io.dlock.internal.aop.AdmissionAttribute.RequestFactory;
 
-import org.springframework.core.annotation.AnnotatedElementUtils;
-
 /**
  * Turns a {@link WithPermit} annotation into an {@link AdmissionAttribute}.
  */
-final class WithPermitAnnotationParser implements LockAnnotationParser {
+final class WithPermitAnnotationParser implements LockAnnotationParser<WithPermit> {
 
 	@Override
 	public Class<WithPermit> annotationType() {
@@ -21,9 +18,7 @@ final class WithPermitAnnotationParser implements LockAnnotationParser {
 	}
 
 	@Override
-	public LockAttribute parse(Method method, TargetBean bean, AttributeResolver resolver) {
-		WithPermit annotation = Objects
-			.requireNonNull(AnnotatedElementUtils.findMergedAnnotation(method, WithPermit.class));
+	public LockAttribute parse(WithPermit annotation, Method method, TargetBean bean, AttributeResolver resolver) {
 		LockedMethodValidator.validateReturnType(method, bean.type());
 		String template = annotation.key();
 		if (template.isEmpty()) {

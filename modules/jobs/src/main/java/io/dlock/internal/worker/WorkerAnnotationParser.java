@@ -3,13 +3,11 @@ package io.dlock.internal.worker;
 import java.lang.annotation.Annotation;
 import java.lang.reflect.Method;
 import java.util.List;
-import java.util.Objects;
 
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
 import io.dlock.internal.aop.AttributeResolver;
-import io.dlock.internal.aop.InvalidLockAnnotationException;
 import io.dlock.internal.aop.KeyTemplate;
 import io.dlock.internal.aop.LockAnnotationParser;
 import io.dlock.internal.aop.LockAttribute;
@@ -26,7 +24,7 @@ import org.springframework.util.Assert;
  * Validates a {@link SingletonWorker} method and turns its annotation into a
  * {@link WorkerDefinition}.
  */
-public final class WorkerAnnotationParser implements LockAnnotationParser {
+public final class WorkerAnnotationParser implements LockAnnotationParser<SingletonWorker> {
 
 	private static final List<Class<? extends Annotation>> INCOMPATIBLE_ANNOTATIONS = List.of(SingletonJob.class,
 			WithLock.class, Scheduled.class, Async.class);
@@ -42,9 +40,7 @@ public final class WorkerAnnotationParser implements LockAnnotationParser {
 	}
 
 	@Override
-	public LockAttribute parse(Method method, TargetBean bean, AttributeResolver resolver) {
-		SingletonWorker annotation = Objects
-			.requireNonNull(AnnotatedElementUtils.findMergedAnnotation(method, SingletonWorker.class));
+	public LockAttribute parse(SingletonWorker annotation, Method method, TargetBean bean, AttributeResolver resolver) {
 		validate(method, bean.type());
 		String id = resolver.defaultId(method, bean);
 		if (annotation.key().isEmpty()) {
@@ -69,10 +65,6 @@ public final class WorkerAnnotationParser implements LockAnnotationParser {
 		}
 		Assert.state(!TransactionDetector.isTransactional(method, beanClass), "A transactional worker would keep one"
 				+ " transaction open for as long as it runs. Move @Transactional to the methods that the worker calls");
-	}
-
-	static InvalidLockAnnotationException invalid(Method method, String problem) {
-		return new InvalidLockAnnotationException(SingletonWorker.class, method, problem);
 	}
 
 }

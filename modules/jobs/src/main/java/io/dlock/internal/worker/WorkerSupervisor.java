@@ -13,6 +13,7 @@ import java.util.stream.Stream;
 import io.dlock.LockHolder;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.internal.aop.IgnoredAnnotationValidator;
+import io.dlock.internal.aop.InvalidLockAnnotationException;
 import io.dlock.internal.aop.LockAttribute;
 import io.dlock.internal.aop.LockAttributeSource;
 import io.dlock.internal.aop.LockedMethodValidator;
@@ -122,7 +123,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 		String key = definition.keyTemplate().evaluate(new Object[0]);
 		Worker duplicate = workersByKey.put(key, new Worker(key, definition, this.registry, this::isRunning));
 		if (duplicate != null) {
-			throw WorkerAnnotationParser.invalid(definition.method(),
+			throw new InvalidLockAnnotationException(SingletonWorker.class, definition.method(),
 					"Key '%s' is also used by %s, so only one of them would ever run. Give each worker a unique key"
 						.formatted(key,
 								LockAttribute.describe(SingletonWorker.class, duplicate.definition().method())));
@@ -139,7 +140,7 @@ public final class WorkerSupervisor implements SmartInitializingSingleton, Smart
 		String definitionName = beanFactory.containsBeanDefinition(targetName) ? targetName : beanName;
 		BeanDefinition definition = beanFactory.getMergedBeanDefinition(definitionName);
 		if (!definition.isSingleton()) {
-			throw WorkerAnnotationParser.invalid(method,
+			throw new InvalidLockAnnotationException(SingletonWorker.class, method,
 					("Bean '%s' has scope '%s', but a worker runs for the life of the application. Move the worker to a"
 							+ " singleton bean that calls the scoped bean for each unit of work")
 						.formatted(beanName, definition.getScope()));
