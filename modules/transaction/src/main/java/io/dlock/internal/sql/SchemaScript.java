@@ -38,35 +38,28 @@ public final class SchemaScript {
 	}
 
 	/**
-	 * Returns the idempotent statement that creates the lock table.
+	 * Returns the idempotent statement that creates a table.
+	 * @param table the table to create
 	 * @param name the name of the table, optionally qualified with its schema
 	 * @return the statement
 	 */
-	public String createLockTable(String name) {
-		return statement("dlock_locks", name);
-	}
-
-	/**
-	 * Returns the idempotent statement that creates the fence table.
-	 * @param name the name of the table, optionally qualified with its schema
-	 * @return the statement
-	 */
-	public String createFenceTable(String name) {
-		return statement("dlock_fence", name);
+	public String createTable(Table table, String name) {
+		return CREATE + name + " " + definition(table);
 	}
 
 	/** Returns the type and constraints of a column, such as {@code BIGINT NOT NULL}. */
 	String columnDefinition(Table table, String column) {
-		String name = (table == Table.LOCKS) ? "dlock_locks" : "dlock_fence";
-		return statement(name, name).replaceFirst("(?s).*?\\s" + column + "\\s+([^,]+),.*", "$1");
+		return definition(table).replaceFirst("(?s).*?\\s" + column + "\\s+([^,]+),.*", "$1");
 	}
 
-	private String statement(String defaultName, String name) {
+	/** Returns the part of a table's statement that follows its name. */
+	private String definition(Table table) {
+		String defaultName = (table == Table.LOCKS) ? "dlock_locks" : "dlock_fence";
 		String start = CREATE + defaultName + " ";
 		for (String statement : read().replaceAll("--.*", "").split(";", -1)) {
 			String sql = statement.strip();
 			if (sql.startsWith(start)) {
-				return CREATE + name + " " + sql.substring(start.length());
+				return sql.substring(start.length());
 			}
 		}
 		throw new IllegalStateException(this + " does not define the table " + defaultName);

@@ -16,8 +16,7 @@ public record TableCreator(SchemaInitializationMode mode, Connection connection,
 		if (!this.mode.appliesTo(this.connection)) {
 			return false;
 		}
-		SchemaScript script = SchemaScript.of(this.connection);
-		this.ddl.execute((table == Table.LOCKS) ? script.createLockTable(name) : script.createFenceTable(name));
+		this.ddl.execute(SchemaScript.of(this.connection).createTable(table, name));
 		return true;
 	}
 

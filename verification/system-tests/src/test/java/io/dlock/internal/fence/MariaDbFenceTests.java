@@ -7,6 +7,7 @@ import java.sql.Statement;
 import io.dlock.Lease;
 import io.dlock.internal.fence.FenceTable.Outcome;
 import io.dlock.internal.sql.SchemaScript;
+import io.dlock.internal.sql.TableCreator.Table;
 import io.dlock.testing.DatabaseServer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -34,7 +35,7 @@ class MariaDbFenceTests {
 	@Test
 	void statementsDoNotDependOnDefaultLocale() throws SQLException {
 		try (DatabaseServer server = DatabaseServer.start("mariadb"); Connection connection = server.connect()) {
-			server.execute(SchemaScript.of(connection).createFenceTable("dlock_fence"));
+			server.execute(SchemaScript.of(connection).createTable(Table.FENCE, "dlock_fence"));
 			Connection recorded = mock(Connection.class, delegatesTo(connection));
 			FenceTable table = new FenceTable("dlock_fence");
 			assertThat(table.advance(recorded, "account", 2, new FenceState())).isEqualTo(Outcome.ACCEPTED);
@@ -56,7 +57,7 @@ class MariaDbFenceTests {
 					statement.executeQuery("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'").next()
 							&& server.queryForInt("SELECT 0 /*M!110602 + 1 */") == 0,
 					"Requires optional snapshot isolation: install MariaDB 10.11.8 or a later version before 11.6.2");
-			server.execute(SchemaScript.of(connection).createFenceTable("dlock_fence"));
+			server.execute(SchemaScript.of(connection).createTable(Table.FENCE, "dlock_fence"));
 			JdbcFence fence = new JdbcFence("dlock_fence");
 			Lease lease = mock();
 			given(lease.key()).willReturn("account");

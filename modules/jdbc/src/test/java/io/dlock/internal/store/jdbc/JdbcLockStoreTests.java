@@ -17,6 +17,7 @@ import com.zaxxer.hikari.HikariPoolMXBean;
 import io.dlock.LockHolder;
 import io.dlock.internal.sql.RowId;
 import io.dlock.internal.sql.SchemaScript;
+import io.dlock.internal.sql.TableCreator.Table;
 import io.dlock.internal.store.AcquireResult;
 import io.dlock.internal.store.CorruptLockDataException;
 import io.dlock.internal.store.GrantId;
@@ -703,7 +704,7 @@ class JdbcLockStoreTests {
 			try (JdbcStoreFixture shared = new JdbcStoreFixture(url, "dlock");
 					Connection other = DriverManager.getConnection(url, "dlock", "")) {
 				other.setAutoCommit(false);
-				other.createStatement().execute(SchemaScript.of(other).createLockTable("dlock_locks"));
+				other.createStatement().execute(SchemaScript.of(other).createTable(Table.LOCKS, "dlock_locks"));
 				JdbcLockStore second = (JdbcLockStore) shared.newStore();
 				StoreListener listener = mock(StoreListener.class);
 				second.start("app:second", listener);
