@@ -2,7 +2,6 @@ package io.dlock.internal.store.jdbc;
 
 import java.time.Instant;
 
-import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.SerializedLock;
 
 /**
@@ -18,10 +17,6 @@ record LockRow(String id, String name, Instant now, long version, SerializedLock
 
 	boolean exists() {
 		return this.version != 0;
-	}
-
-	boolean isHeldBy(GrantId id) {
-		return this.state.isHeldBy(id);
 	}
 
 	/** Returns whether the lock has waiters or members, which share a column. */

@@ -96,7 +96,7 @@ final class RowOperation {
 	 * write that timed out and that the database might still execute.
 	 */
 	Change apply(LockRow row, long version) {
-		this.holdsLock = currentCommands().stream().anyMatch((command) -> row.isHeldBy(command.id));
+		this.holdsLock = currentCommands().stream().anyMatch((command) -> row.state().isHeldBy(command.id));
 		resetBackoffIfOnlyWaiter(row);
 		SerializedLock stored = row.state();
 		StoredLock lock = new StoredLock(this.key, stored);
