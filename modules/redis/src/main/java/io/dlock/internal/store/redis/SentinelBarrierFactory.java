@@ -10,7 +10,7 @@ import io.dlock.internal.store.redis.sentinel.SentinelReport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates the {@link ConfirmationBarrier} for each connection to a Sentinel master, and
+ * Creates the {@link WitnessedBarrier} for each connection to a Sentinel master, and
  * passes the reports of the sentinels to the latest one. It keeps what must outlive a
  * barrier: the {@link SentinelWitnesses}, the {@link RecentReplicas} and the number of
  * replicas in sync.
@@ -24,7 +24,7 @@ final class SentinelBarrierFactory {
 	private final RecentReplicas recent = new RecentReplicas();
 
 	/** The barrier of the latest connections, if writes are confirmed. */
-	private volatile @Nullable ConfirmationBarrier barrier;
+	private volatile @Nullable WitnessedBarrier barrier;
 
 	/** Outlives a reconnect to the same master. Written by the connector thread. */
 	private volatile @Nullable Replicas replicas;
@@ -47,7 +47,7 @@ final class SentinelBarrierFactory {
 			this.recent.onSeen(known.inSync().count(), System.nanoTime());
 			this.witnesses.namedSince(known.master()).ifPresent(this.recent::onMasterNamed);
 		}
-		ConfirmationBarrier latest = this.barrier;
+		WitnessedBarrier latest = this.barrier;
 		if (latest != null) {
 			latest.onWitnessReport();
 			latest.probeReplicas();
@@ -60,11 +60,11 @@ final class SentinelBarrierFactory {
 	}
 
 	/** Creates a barrier, which receives the reports of the sentinels from now on. */
-	WriteBarrier create(ServerConnections connections, MasterConfiguration master, SentinelMonitor monitor,
+	ConfirmationBarrier create(ServerConnections connections, MasterConfiguration master, SentinelMonitor monitor,
 			ConfirmationSettings confirmation, ConfirmationLogger confirmationLogger) {
-		ReplicatedMaster monitored = new MonitoredMaster(connections, master, monitor, this.witnesses, this.recent,
+		WitnessedMaster witnessed = new SentinelMaster(connections, master, monitor, this.witnesses, this.recent,
 				this.keys);
-		ConfirmationBarrier created = new ConfirmationBarrier(connections, monitored, replicasOf(master), confirmation,
+		WitnessedBarrier created = new WitnessedBarrier(connections, witnessed, replicasOf(master), confirmation,
 				confirmationLogger);
 		this.barrier = created;
 		created.start();

@@ -11,7 +11,7 @@ import io.dlock.internal.store.RenewResult;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The writes that a {@link ConfirmationBarrier} holds back. All times are values of
+ * The writes that a {@link WitnessedBarrier} holds back. All times are values of
  * {@link System#nanoTime()}. This class is thread-safe, and completes results outside its
  * monitor.
  */

@@ -10,8 +10,8 @@
  * <li>{@code FailoverCoordinator} follows the master that the {@code sentinel} package
  * reports. {@code docs/internals/design.md} describes the steps of such a failover. In
  * Redis Cluster, {@code ClusterConnections} handles failovers instead.
- * <li>{@code ConfirmationBarrier} keeps a Sentinel or Cluster master that is cut off from
- * granting or renewing locks. {@code ReplicationBarrier} enforces
+ * <li>{@code WitnessedBarrier} keeps a Sentinel or Cluster master that is cut off from
+ * granting or renewing locks. {@code StandaloneBarrier} enforces
  * {@code dlock.replicas.min-acks} on a standalone server.
  * <li>The {@code client} package connects with the application's current settings.
  * </ol>

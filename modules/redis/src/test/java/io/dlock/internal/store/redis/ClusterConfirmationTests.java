@@ -30,7 +30,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 /**
- * Tests for {@link ConfirmationBarrier} with a {@link ClusterMaster}. Pausing the other
+ * Tests for {@link WitnessedBarrier} with a {@link ClusterMaster}. Pausing the other
  * nodes cuts the master off, and the node timeout is too long for it to notice.
  */
 @EnabledIf(value = "io.dlock.testing.RedisServer#isInstalled", disabledReason = RedisServer.NOT_INSTALLED)

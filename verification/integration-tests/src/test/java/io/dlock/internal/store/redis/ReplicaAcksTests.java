@@ -24,7 +24,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;
 
 /**
- * Tests for {@code dlock.replicas.min-acks}, which {@link ReplicationBarrier} enforces.
+ * Tests for {@code dlock.replicas.min-acks}, which {@link StandaloneBarrier} enforces.
  */
 @EnabledIf(value = "io.dlock.testing.RedisServer#isInstalled", disabledReason = RedisServer.NOT_INSTALLED)
 @Tag("valkey")

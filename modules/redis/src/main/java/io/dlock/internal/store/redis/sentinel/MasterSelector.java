@@ -88,7 +88,7 @@ final class MasterSelector {
 			return false;
 		}
 		if (winner.hasSameAddress(current)) {
-			if (winner.epoch() > current.epoch() || !isEpochConfirmed(current, now)) {
+			if (winner.epoch() > current.epoch() || !isEpochReported(current, now)) {
 				this.master = winner;
 			}
 			return false;
@@ -164,7 +164,7 @@ final class MasterSelector {
 	 * Returns whether a sentinel has recently reported the epoch of the selected master.
 	 * An epoch that none reports must be dropped, or it would outrank later failovers.
 	 */
-	private boolean isEpochConfirmed(MasterConfiguration current, long now) {
+	private boolean isEpochReported(MasterConfiguration current, long now) {
 		return recentMasters(now).anyMatch((reported) -> reported.epoch() >= current.epoch());
 	}
 

@@ -53,14 +53,14 @@ import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.mockingDetails;
 
 /**
- * Tests for {@link ConfirmationBarrier}. Three proxies stand in for the sentinels. They
- * lead to one real sentinel, which cannot start a failover by itself.
+ * Tests for {@link WitnessedBarrier}. Three proxies stand in for the sentinels. They lead
+ * to one real sentinel, which cannot start a failover by itself.
  */
 @EnabledIf(value = "io.dlock.testing.RedisServer#isInstalled", disabledReason = RedisServer.NOT_INSTALLED)
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("valkey")
 @Tag("slow")
-class ConfirmationBarrierTests extends RedisTestSupport {
+class SentinelConfirmationTests extends RedisTestSupport {
 
 	private static final Pattern COMMAND_COUNT = Pattern.compile("total_commands_processed:(\\d+)");
 

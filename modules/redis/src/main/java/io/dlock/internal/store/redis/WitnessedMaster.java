@@ -4,14 +4,14 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A master that a failover can replace, as a {@link ConfirmationBarrier} needs to see it:
+ * A master that a failover can replace, as a {@link WitnessedBarrier} needs to see it:
  * with its replicas, and with the <em>witnesses</em> whose votes a failover requires.
  * These are the sentinels, or the other masters of a cluster.
  * <p>
  * All times are values of {@link System#nanoTime()}. Implementations are thread-safe and
  * do not block.
  */
-interface ReplicatedMaster {
+interface WitnessedMaster {
 
 	String address();
 

@@ -15,11 +15,11 @@ import io.lettuce.core.api.async.RedisAsyncCommands;
  * connection, so the barrier has a dedicated one. It also covers only the writes of that
  * connection, so the grant is renewed there first.
  * <p>
- * The {@link ConfirmationBarrier} saves that round trip with an unrelated write. This
+ * The {@link WitnessedBarrier} saves that round trip with an unrelated write. This
  * barrier cannot: the address may lead to a proxy, and only the renewal proves that the
  * connection reaches the server that has the grant.
  */
-final class ReplicationBarrier implements WriteBarrier {
+final class StandaloneBarrier implements ConfirmationBarrier {
 
 	private final ServerConnections connections;
 
@@ -32,7 +32,7 @@ final class ReplicationBarrier implements WriteBarrier {
 	/** The result of the latest {@code WAIT}. Guarded by {@code this}. */
 	private CompletableFuture<Long> latestWait = CompletableFuture.completedFuture(0L);
 
-	ReplicationBarrier(ServerConnections connections, RedisKeys keys, ConfirmationSettings settings) {
+	StandaloneBarrier(ServerConnections connections, RedisKeys keys, ConfirmationSettings settings) {
 		this.connections = connections;
 		this.keys = keys;
 		this.minAcks = settings.minAcks();
