@@ -7,6 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
+import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.StoreEpoch;
 import org.jspecify.annotations.Nullable;
 
@@ -22,7 +23,7 @@ final class ClusterRestartGuard {
 	 * Counted from when the master accepts writes again. The holders notice that only
 	 * with their next retry, up to 250 ms later.
 	 */
-	private static final Duration HEAD_START = Duration.ofNanos(2 * ConnectionSet.RENEWAL_HEAD_START_NANOS);
+	private static final Duration HEAD_START = LockStore.RENEWAL_HEAD_START.multipliedBy(2);
 
 	private static final CompletableFuture<Void> OVER = CompletableFuture.completedFuture(null);
 
