@@ -55,15 +55,10 @@ class RedisStoreConfiguration {
 		String description = ConnectionFactories.description(factory);
 		logger.info("Storing locks in {}, database {}, with key prefix '{}'", description, factory.getDatabase(),
 				properties.keyPrefix());
-		RedisStoreSettings settings = RedisStoreSettings.builder()
-			.keyPrefix(properties.keyPrefix())
-			.description(description)
-			.addressHint(() -> ConnectionFactories.addressHint(factory, applications.getIfUnique()))
-			.ttl(properties.ttl())
-			.minAcks(properties.replicas().minAcks())
-			.ackTimeout(properties.replicas().ackTimeout())
-			.subscriptionTestInterval(subscriptionTestInterval(properties.ttl()))
-			.build();
+		RedisStoreSettings settings = new RedisStoreSettings(properties.keyPrefix(), description,
+				() -> ConnectionFactories.addressHint(factory, applications.getIfUnique()), properties.ttl(),
+				properties.replicas().minAcks(), properties.replicas().ackTimeout(),
+				subscriptionTestInterval(properties.ttl()));
 		return new RedisLockStore(factory, settings);
 	}
 

@@ -35,7 +35,8 @@ class ShedLockSuiteTests extends AbstractLockProviderIntegrationTest {
 
 	private final DefaultLockRegistry locks = new DefaultLockRegistry(
 			new RedisLockStore(this.factory,
-					RedisStoreSettings.builder().subscriptionTestInterval(Duration.ofHours(1)).build()),
+					new RedisStoreSettings("dlock:", "Redis", () -> "", Duration.ofSeconds(10), null,
+							Duration.ofMillis(500), Duration.ofHours(1))),
 			new RegistrySettings("shedlock", Duration.ofSeconds(10), Duration.ofSeconds(30)), List.of());
 
 	@BeforeEach

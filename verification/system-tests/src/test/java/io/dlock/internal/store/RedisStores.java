@@ -32,8 +32,8 @@ public final class RedisStores implements Stores, AfterEachCallback, AfterAllCal
 			this.server = RedisServer.start();
 			this.factory = TestConnectionFactories.to(this.server);
 		}
-		return new RedisLockStore(this.factory,
-				RedisStoreSettings.builder().subscriptionTestInterval(Duration.ofHours(1)).build());
+		return new RedisLockStore(this.factory, new RedisStoreSettings("dlock:", "Redis", () -> "",
+				Duration.ofSeconds(10), null, Duration.ofMillis(500), Duration.ofHours(1)));
 	}
 
 	@Override

@@ -62,8 +62,8 @@ public class RedisStoreFixture implements StoreFixture, BeforeAllCallback, Befor
 	}
 
 	/** Returns settings with which an idle store sends no commands during a test. */
-	static RedisStoreSettings.Builder settings() {
-		return RedisStoreSettings.builder().subscriptionTestInterval(Duration.ofHours(1));
+	static TestSettingsBuilder settings() {
+		return new TestSettingsBuilder();
 	}
 
 	@Override

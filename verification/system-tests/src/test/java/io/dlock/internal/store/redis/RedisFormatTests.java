@@ -53,8 +53,8 @@ class RedisFormatTests {
 
 	@BeforeEach
 	void connect() {
-		this.client = StoreClient.start("app:web-2", new RedisLockStore(this.factory,
-				RedisStoreSettings.builder().subscriptionTestInterval(Duration.ofHours(1)).build()));
+		this.client = StoreClient.start("app:web-2",
+				new RedisLockStore(this.factory, settings("dlock:", Duration.ofHours(1))));
 	}
 
 	@AfterEach
@@ -133,7 +133,7 @@ class RedisFormatTests {
 	@Test
 	void prefixIsUsedAsItIs() {
 		try (StoreClient shop = StoreClient.start("shop:web-1",
-				new RedisLockStore(this.factory, RedisStoreSettings.builder().keyPrefix("Shop").build()))) {
+				new RedisLockStore(this.factory, settings("Shop", Duration.ofMillis(2500))))) {
 			shop.acquire("report", 7, TTL);
 			assertThat(keys()).containsExactlyInAnyOrder("Shop{report}", "Shop{report}:fence");
 			await().untilAsserted(() -> assertThat(this.redis.cli("PUBSUB", "CHANNELS").lines())
@@ -276,6 +276,11 @@ class RedisFormatTests {
 	private long serverMillis() {
 		List<Long> time = this.redis.cli("TIME").lines().map(Long::valueOf).toList();
 		return time.get(0) * 1000 + time.get(1) / 1000;
+	}
+
+	private static RedisStoreSettings settings(String keyPrefix, Duration subscriptionTestInterval) {
+		return new RedisStoreSettings(keyPrefix, "Redis", () -> "", Duration.ofSeconds(10), null,
+				Duration.ofMillis(500), subscriptionTestInterval);
 	}
 
 }
