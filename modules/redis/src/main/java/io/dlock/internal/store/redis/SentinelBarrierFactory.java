@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * barrier: the {@link SentinelWitnesses}, the {@link RecentReplicas} and the number of
  * replicas in sync.
  */
-final class SentinelBarrierFactory {
+final class SentinelBarrierFactory implements SentinelListener {
 
 	private final RedisKeys keys;
 
@@ -34,13 +34,13 @@ final class SentinelBarrierFactory {
 		this.witnesses = new SentinelWitnesses(sentinelCount);
 	}
 
-	/** See {@link SentinelListener#onSentinels}. */
-	void onSentinels(Set<String> names, int count) {
+	@Override
+	public void onSentinels(Set<String> names, int count) {
 		this.witnesses.onSentinels(names, count);
 	}
 
-	/** See {@link SentinelListener#onReport}. */
-	void onReport(String sentinel, SentinelReport report) {
+	@Override
+	public void onReport(String sentinel, SentinelReport report) {
 		this.witnesses.onReport(sentinel, report, System.nanoTime());
 		Replicas known = this.replicas;
 		if (known != null) {
@@ -54,8 +54,8 @@ final class SentinelBarrierFactory {
 		}
 	}
 
-	/** See {@link SentinelListener#onFailure}. */
-	void onFailure(String sentinel) {
+	@Override
+	public void onFailure(String sentinel) {
 		this.witnesses.onFailure(sentinel);
 	}
 
