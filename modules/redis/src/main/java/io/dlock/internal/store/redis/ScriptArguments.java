@@ -1,7 +1,7 @@
 package io.dlock.internal.store.redis;
 
 import java.time.Duration;
-import java.util.Arrays;
+import java.util.stream.Stream;
 
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore.AcquireRequest;
@@ -50,13 +50,9 @@ final class ScriptArguments {
 		if (metadata == null) {
 			return arguments;
 		}
-		int length = arguments.length;
-		String[] extended = Arrays.copyOf(arguments, length + 4);
-		extended[length] = metadata.name();
-		extended[length + 1] = Long.toString(metadata.token());
-		extended[length + 2] = metadata.value();
-		extended[length + 3] = Long.toString(metadata.ttl().toMillis());
-		return extended;
+		Stream<String> entry = Stream.of(metadata.name(), Long.toString(metadata.token()), metadata.value(),
+				Long.toString(metadata.ttl().toMillis()));
+		return Stream.concat(Stream.of(arguments), entry).toArray(String[]::new);
 	}
 
 }

@@ -119,8 +119,7 @@ public final class RedisErrorTranslator {
 	 * @param addressHint how the application's own connection differs, or an empty string
 	 */
 	public static Throwable translateConnectFailure(Throwable failure, String addressHint) {
-		Throwable cause = RedisErrors.unwrap(failure);
-		return connectionFailure(withAdvice(RedisErrors.describe(cause), false) + addressHint, cause);
+		return connectionFailure(withAdvice(RedisErrors.describe(failure), false) + addressHint, failure);
 	}
 
 	/**
@@ -129,8 +128,7 @@ public final class RedisErrorTranslator {
 	 * lookup can become slow at any time.
 	 */
 	public static Throwable translateReconnectFailure(Throwable failure) {
-		Throwable cause = RedisErrors.unwrap(failure);
-		return connectionFailure(withAdvice(RedisErrors.describe(cause), true), cause);
+		return connectionFailure(withAdvice(RedisErrors.describe(failure), true), failure);
 	}
 
 	/**
@@ -138,13 +136,12 @@ public final class RedisErrorTranslator {
 	 * @param reachedBefore whether the address has worked, which rules out the settings
 	 */
 	public static Throwable translateUnreachableMaster(Throwable failure, String address, boolean reachedBefore) {
-		Throwable cause = RedisErrors.unwrap(failure);
 		String advice = reachedBefore ? ""
 				: ". If that server is running, they must announce an address that this instance can reach"
 						+ " within dlock.connect-timeout. Check 'sentinel monitor' and 'sentinel announce-hostnames' on the"
 						+ " sentinels, and replica-announce-ip and replica-announce-port on the Redis servers";
 		return connectionFailure(
-				RedisErrors.describe(cause) + ": the sentinels supplied the address " + address + advice, cause);
+				RedisErrors.describe(failure) + ": the sentinels supplied the address " + address + advice, failure);
 	}
 
 	/**
@@ -152,22 +149,21 @@ public final class RedisErrorTranslator {
 	 * @param reports what each sentinel reports instead
 	 */
 	public static Throwable translateUnreportedMaster(Throwable failure, String address, String reports) {
-		Throwable cause = RedisErrors.unwrap(failure);
 		return connectionFailure("%s: no sentinel reports the last known master %s any longer (%s)"
-			.formatted(RedisErrors.describe(cause), address, reports), cause);
+			.formatted(RedisErrors.describe(failure), address, reports), failure);
 	}
 
 	/** Translates a mismatch between a master's certificate and its announced address. */
 	public static Throwable translateMisnamedMaster(Throwable failure) {
-		Throwable cause = RedisErrors.unwrap(failure);
 		String advice = "the sentinels must announce a host name that is in the master's certificate. Set"
 				+ " replica-announce-ip on every Redis server to its host name. On the sentinels, enable"
 				+ " resolve-hostnames and announce-hostnames, and use a host name in 'sentinel monitor'";
-		return connectionFailure(RedisErrors.describe(cause) + ": " + advice, cause);
+		return connectionFailure(RedisErrors.describe(failure) + ": " + advice, failure);
 	}
 
 	/** Omits Lettuce's exceptions as causes, because they may contain a password. */
-	private static Throwable connectionFailure(String message, Throwable cause) {
+	private static Throwable connectionFailure(String message, Throwable failure) {
+		Throwable cause = RedisErrors.unwrap(failure);
 		return new RedisConnectionException(message, (cause instanceof RedisException) ? null : cause);
 	}
 
