@@ -14,16 +14,14 @@ import io.dlock.internal.store.redis.client.RedisErrors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds back the grants and renewals of a {@link WitnessedMaster} until a failover can no
- * longer lose them. It follows three rules:
+ * Confirms the grants and renewals of a Sentinel or Cluster master. It follows three
+ * rules, whose reasons are in the {@linkplain io.dlock.internal.store.redis package
+ * documentation}:
  * <ol>
  * <li>A write counts when all {@link InSyncReplicas} have acknowledged it, and at least
  * {@code dlock.replicas.min-acks} of them.
- * <li>A silent replica is excused only when the witnesses show that it is down. It could
- * still be promoted, so the witnesses may have to keep naming the master.
- * <li>Until then, nothing is granted, and a renewal extends its lease only for as long as
- * no other master can grant the lock. This carries held locks through the examination,
- * and through the seconds that TCP needs to resume replication after a brief partition.
+ * <li>A silent replica is excused only when the witnesses show that it is down.
+ * <li>Until then, nothing is granted, and a renewal extends its lease only partly.
  * </ol>
  * A response confirms only the writes that completed before its request was sent. This
  * class is thread-safe.

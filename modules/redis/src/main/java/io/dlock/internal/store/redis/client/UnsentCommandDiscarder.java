@@ -23,7 +23,8 @@ import org.springframework.beans.DirectFieldAccessor;
  * Resets a connection that is closed while a command awaits its response. The operating
  * system would otherwise keep retransmitting the command, and an acquisition that arrives
  * after its release blocks the lock for one TTL. Other connections are closed normally,
- * because proxies may log a reset as an error.
+ * because proxies may log a reset as an error. A command that Redis or a proxy has
+ * already received can still run late.
  * <p>
  * This is not a {@code NettyCustomizer}, which would be lost if the application replaced
  * the client resources or the connection factory.
