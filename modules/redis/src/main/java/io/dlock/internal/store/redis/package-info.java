@@ -30,8 +30,8 @@
  * <li>With Sentinel, that master is a {@link SentinelMaster} with
  * {@link SentinelWitnesses} and {@link RecentReplicas}, which the
  * {@link SentinelBarrierFactory} connects.
- * <li>In a cluster, it is a {@link ClusterMaster} with {@link ClusterWitnesses}, which
- * have a {@link ClusterNodePoller} for each node.
+ * <li>In a cluster, it is a {@link ClusterMaster} with {@link ClusterWitnesses} and a
+ * {@link ClusterNodePoller} for each node.
  * <li>In both cases, a {@link Witness} judges the link to one sentinel or node.
  * </ul>
  * </ol>
@@ -78,9 +78,9 @@
  * request that is more than 1.75 seconds old has to be resent.
  * <p>
  * A request carries no secret in a cluster, whose connections outlive a failover, or with
- * a {@link StandaloneBarrier}, which renews the grant anyway. Neither does it while the
- * subscription is broken, or is not counted by {@code PUBLISH}. {@code SECURITY.md}
- * describes who can forge a notification.
+ * a {@link StandaloneBarrier}, which renews the grant anyway. The secret is also omitted
+ * while the subscription is broken, or while {@code PUBLISH} does not count it.
+ * {@code SECURITY.md} describes who can forge a notification.
  *
  * <h2>Restarts</h2>
  * <p>
