@@ -154,8 +154,8 @@ final class SentinelMaster implements WitnessedMaster {
 			return "half of the sentinels did not vouch for it";
 		}
 		return ("too few of the %s sentinels that remember each other responded to tell a failed replica from a partition (run"
-				+ " SENTINEL RESET if some no longer exist, and list those that dlock cannot discover in dlock.sentinel.nodes or"
-				+ " spring.data.redis.sentinel.nodes)")
+				+ " SENTINEL RESET if some no longer exist, and if dlock could not discover them at startup, correct that or"
+				+ " list them in dlock.sentinel.nodes or spring.data.redis.sentinel.nodes)")
 			.formatted(this.sentinels.total());
 	}
 

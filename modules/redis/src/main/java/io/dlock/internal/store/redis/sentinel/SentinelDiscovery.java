@@ -157,6 +157,14 @@ final class SentinelDiscovery {
 		return this.names.containsKey(address);
 	}
 
+	/**
+	 * Returns whether an address is suspect. It is not if all sentinels have responded
+	 * before, because one that restarts is dropped and then discovered again.
+	 */
+	boolean isOnlyAnnounced(String address) {
+		return !this.listed.contains(address) && !hasResponded(address) && this.reached <= this.discovered.size();
+	}
+
 	boolean isPolled(String address) {
 		return this.listed.contains(address) || this.discovered.containsKey(address);
 	}

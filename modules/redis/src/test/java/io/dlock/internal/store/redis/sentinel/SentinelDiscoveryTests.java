@@ -113,6 +113,19 @@ class SentinelDiscoveryTests {
 		assertThat(this.discovery.discovered()).hasSize(8);
 	}
 
+	@Test
+	void announcedAddressIsSuspectOnlyUntilAllSentinelsHaveResponded() {
+		respond(SERVICE, "a", heard("b"), heard("c"));
+		respond("b:1", "b");
+		assertThat(this.discovery.isOnlyAnnounced("c:1")).isTrue();
+		respond("c:1", "c");
+		this.failing.add("c:1");
+		respond(SERVICE, "a", heard("b"), silent("c"));
+		respond(SERVICE, "a", heard("b"), heard("c"));
+		assertThat(this.discovery.hasResponded("c:1")).isFalse();
+		assertThat(this.discovery.isOnlyAnnounced("c:1")).isFalse();
+	}
+
 	private void discoverThree() {
 		respond(SERVICE, "a", heard("b"), heard("c"));
 		respond("b:1", "b");
