@@ -6,7 +6,7 @@ import java.util.concurrent.CompletableFuture;
 /**
  * A master that a failover can replace, as a {@link WitnessedBarrier} needs to see it:
  * with its replicas, and with the <em>witnesses</em> whose votes a failover requires.
- * These are the sentinels, or the other masters of a cluster.
+ * These are the sentinels, or the masters of a cluster.
  * <p>
  * All times are values of {@link System#nanoTime()}. Implementations are thread-safe and
  * do not block.

@@ -138,7 +138,7 @@
  * An instance that is cut off together with the master cannot learn of a failover, and
  * that master keeps accepting its scripts. It could therefore grant a lock that the new
  * master grants as well. To prevent this, a grant, handover or renewal counts only after
- * it has been <em>confirmed</em>.
+ * it has been <em>confirmed</em>, unless {@code dlock.replicas.min-acks} is 0.
  * <p>
  * With Sentinel and Cluster, {@link WitnessedBarrier} relies on the replicas and on the
  * <em>witnesses</em>, whose majority a failover needs: the sentinels, or the cluster's
@@ -155,18 +155,19 @@
  * tests, and {@link ClusterWitnesses} has a shortcut for the second. An excused replica
  * can still be promoted, so half of the sentinels must then keep naming the master:
  * within the last 500 ms, or after each write if no replica is left. While one replica
- * acknowledges, this applies only if one of the {@link RecentReplicas} is missing.
+ * acknowledges, this applies only if one of the {@link RecentReplicas} is missing. If
+ * Redis denies {@code WAIT}, all replicas are excused.
  * <li><strong>Until then, nothing is granted, and a renewal extends its lease only for as
  * long as no other master can grant the lock.</strong> While half of the sentinels name
- * the master, a takeover needs the rest of the down-after time, but at least 700 ms. In a
- * cluster, it needs only the rest of the node timeout, which is taken to be 700 ms if
- * {@code CONFIG GET} is denied. The holder retries such a partial renewal every 250 ms.
- * This carries held locks through a brief partition, and through the seconds that TCP
- * then needs to resume the replication.
+ * the master, a takeover needs at least 700 ms and, if the quorum is a majority, the rest
+ * of the down-after time. In a cluster, it needs only the rest of the node timeout, which
+ * is taken to be 700 ms if {@code CONFIG GET} is denied. The holder retries such a
+ * partial renewal every 250 ms. This carries held locks through a brief partition, and
+ * through the seconds that TCP then needs to resume the replication.
  * </ol>
  * <p>
- * If no confirmation arrives within the command timeout, the request fails with an
- * unknown outcome, and is retried as in any outage. No lease ends early. A positive
+ * If no confirmation arrives in time, the request fails with an unknown outcome, and is
+ * retried as in any outage. No lease ends early. A positive
  * {@code dlock.replicas.min-acks} is a lower bound for the acknowledgements, and disables
  * partial renewals. On a standalone server, which has no witnesses, it selects the
  * {@link StandaloneBarrier}.
