@@ -118,6 +118,18 @@ class JobRestorationTests {
 		assertThat(second.datasetId()).isEmpty();
 	}
 
+	@Test
+	void datasetFollowsPersistenceThatIsEnabledAtRuntime() {
+		RedisServer server = this.applications.redis("--appendonly", "no");
+		InternalRegistry registry = this.applications.start("reader", server)
+			.awaitConnected()
+			.bean(InternalRegistry.class);
+		StoreEpoch first = registry.describe(KEY).epoch();
+		assertThat(first.datasetId()).isEqualTo(first.runId());
+		server.cli("CONFIG", "SET", "appendonly", "yes");
+		await().until(() -> registry.describe(KEY).epoch().equals(new StoreEpoch(first.runId(), "")));
+	}
+
 	private TestApplication start(String name, List<String> properties) {
 		return this.applications.start(name, properties, InvoiceJob.class).awaitConnected();
 	}

@@ -34,6 +34,16 @@ class MissedExecutionTests {
 	}
 
 	@Test
+	void enablingPersistenceAtRuntimeDoesNotPreventCatchUp() {
+		TestInstance old = this.fleet.start(AT_TWO);
+		this.fleet.setTime("PT2H30S");
+		this.fleet.epoch = new StoreEpoch("first", "");
+		old.poll(old.task());
+		this.fleet.epoch = new StoreEpoch("second", "");
+		assertThat(deployAt("PT2H1M")).contains(this.fleet.time("PT2H"));
+	}
+
+	@Test
 	void firstDeploymentRunsNothing() {
 		this.fleet.epoch = StoreEpoch.PERMANENT;
 		assertThat(deployAt("PT2H1M")).isEmpty();

@@ -1,5 +1,6 @@
 package io.dlock.internal.store.redis;
 
+import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -13,15 +14,20 @@ import io.lettuce.core.api.async.RedisAsyncCommands;
 
 /**
  * Determines the {@link StoreEpoch} of each master from its {@code INFO}, once per
- * connection. This class is thread-safe.
+ * connection, or periodically if the master has no AOF. This class is thread-safe.
  */
 final class EpochReader {
+
+	/** An administrator can enable {@code appendonly} at runtime. */
+	private static final Duration MAX_AGE_WITHOUT_AOF = Duration.ofSeconds(15);
 
 	private static final AtomicLong unknownRuns = new AtomicLong();
 
 	private final ConnectionSet connections;
 
 	private final Map<String, CompletableFuture<StoreEpoch>> epochs = new ConcurrentHashMap<>();
+
+	private volatile long expiredAtNanos = System.nanoTime();
 
 	EpochReader(ConnectionSet connections) {
 		this.connections = connections;
@@ -30,12 +36,20 @@ final class EpochReader {
 	/** Returns the epoch of a master. A read that has failed is retried. */
 	CompletableFuture<StoreEpoch> read(String masterId,
 			Supplier<CompletableFuture<RedisAsyncCommands<String, String>>> master) {
+		if (System.nanoTime() - this.expiredAtNanos > MAX_AGE_WITHOUT_AOF.toNanos()) {
+			this.expiredAtNanos = System.nanoTime();
+			this.epochs.values().removeIf(EpochReader::lacksAof);
+		}
 		CompletableFuture<Void> start = new CompletableFuture<>();
 		CompletableFuture<StoreEpoch> epoch = this.epochs.compute(masterId,
 				(id, known) -> (known != null && !known.isCompletedExceptionally()) ? known
 						: start.thenCompose((started) -> master.get()).thenCompose(this::query));
 		start.complete(null); // Sends the command outside of the map's lock.
 		return epoch;
+	}
+
+	private static boolean lacksAof(CompletableFuture<StoreEpoch> epoch) {
+		return epoch.handle((known, failure) -> known != null && known.runId().equals(known.datasetId())).getNow(false);
 	}
 
 	private CompletableFuture<StoreEpoch> query(RedisAsyncCommands<String, String> master) {
