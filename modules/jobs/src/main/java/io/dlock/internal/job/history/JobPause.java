@@ -5,7 +5,6 @@ import java.time.temporal.ChronoUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-import io.dlock.internal.job.scheduling.Schedule;
 import io.dlock.internal.store.StoredText;
 
 /**
@@ -64,17 +63,6 @@ public record JobPause(boolean active, Instant changedAt, String changedBy) {
 	 */
 	public boolean preventsRetryOf(ExecutionRecord execution) {
 		return this.active || execution.startedAt().isBefore(this.changedAt);
-	}
-
-	/**
-	 * Counts the scheduled times that lie strictly between two others, except for those
-	 * after a pause or before a resumption.
-	 */
-	public int countUnsuppressed(Schedule schedule, Instant first, Instant last) {
-		if (this.active) {
-			return schedule.countBetween(first, this.changedAt.isBefore(last) ? this.changedAt : last);
-		}
-		return schedule.countBetween(this.changedAt.isAfter(first) ? this.changedAt : first, last);
 	}
 
 	/** Returns the more recent of two changes. */

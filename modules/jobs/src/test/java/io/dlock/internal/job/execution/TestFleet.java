@@ -46,6 +46,8 @@ final class TestFleet implements AfterEachCallback {
 
 	JobPolicy policy = TestPolicies.defaults();
 
+	Duration ttl = Duration.ofSeconds(10);
+
 	TestFleet() {
 		this.store.start("test", (id) -> {
 		});
@@ -70,7 +72,7 @@ final class TestFleet implements AfterEachCallback {
 	/** Starts an instance that has not read the job yet. */
 	TestInstance create(Schedule schedule) {
 		TestInstance instance = new TestInstance("i" + this.instances.size(), this.store.forAnotherInstance(),
-				this.policy);
+				this.policy, this.ttl);
 		this.instances.add(instance);
 		instance.statusFilter = (status) -> status.withEpoch(this.epoch);
 		instance.schedule = schedule;

@@ -76,10 +76,14 @@ final class TestInstance extends ForwardingStore {
 	}
 
 	TestInstance(String name, LockStore store, JobPolicy policy) {
+		this(name, store, policy, Duration.ofSeconds(10));
+	}
+
+	TestInstance(String name, LockStore store, JobPolicy policy, Duration ttl) {
 		super(store);
 		this.job = job("job", policy);
-		this.registry = new DefaultLockRegistry(this,
-				new RegistrySettings(name, Duration.ofSeconds(10), Duration.ofMillis(200)), List.of());
+		this.registry = new DefaultLockRegistry(this, new RegistrySettings(name, ttl, Duration.ofMillis(200)),
+				List.of());
 		this.registry.start();
 		this.claimer = new ExecutionClaimer(() -> this.registry);
 	}
