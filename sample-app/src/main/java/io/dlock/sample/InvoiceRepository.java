@@ -34,13 +34,14 @@ public class InvoiceRepository {
 	}
 
 	public List<Invoice> findOpen() {
-		return this.jdbc.sql("SELECT * FROM invoice WHERE id NOT IN (SELECT invoice FROM outbox) ORDER BY id")
-			.query(Invoice.class)
-			.list();
+		// With NOT IN, H2 and PostgreSQL can take quadratic time.
+		String sql = "SELECT i.* FROM invoice i LEFT JOIN outbox o ON o.invoice = i.id WHERE o.invoice IS NULL ORDER BY i.id";
+		return this.jdbc.sql(sql).query(Invoice.class).list();
 	}
 
 	boolean isOpen(Invoice invoice) {
-		return findOpen().contains(invoice);
+		String sql = "SELECT COUNT(*) FROM invoice WHERE id = :id AND NOT EXISTS (SELECT 1 FROM outbox WHERE invoice = :id)";
+		return this.jdbc.sql(sql).param("id", invoice.id()).query(Integer.class).single() > 0;
 	}
 
 	/**
