@@ -2,3 +2,6 @@
 CREATE TABLE demo_switch (enabled BOOLEAN NOT NULL);
 INSERT INTO demo_switch VALUES (TRUE);
 CREATE TABLE demo_rejected (invoice BIGINT NOT NULL, sender VARCHAR(40) NOT NULL);
+
+-- The accounts that the instances charge when they are paused.
+INSERT INTO account VALUES ('Cafe', 0), ('Dentist', 0), ('Tailor', 0);

@@ -15,7 +15,7 @@ const ROLES = { MASTER: 'Master', REPLICA: 'Replica', CONNECTING: 'Connecting', 
 
 const ACTIONS = [
 	{ label: 'Kill', path: '/demo/kill', message: `was killed and restarts in ${RESTART_DELAY_SECONDS} seconds.` },
-	{ label: 'Pause', path: '/demo/pause', message: 'simulates a 15-second GC pause just before it commits an invoice.' },
+	{ label: 'Pause', path: '/demo/pause', message: 'is charging an invoice, and simulates a 15-second GC pause just before the commit.' },
 ];
 
 const find = (selector) => document.querySelector(selector);
@@ -27,6 +27,7 @@ const formatTime = (time) => new Date(time).toLocaleTimeString([], { hourCycle: 
 const defaultMessage = find('#message').textContent;
 const instances = [];
 const rejectedInvoices = new Set();
+const pendingRequests = new Map();
 let leader;
 // When the data that all instances share was last requested successfully.
 let updatedAt = 0;
@@ -42,12 +43,12 @@ const currentMaster = () => find('#servers .master strong')?.textContent;
 const currentTerm = () => leader?.state === 'leader' ? leader.electedAt : undefined;
 const instanceName = (instanceId) => instances.find(({ id }) => instanceId.startsWith(`${id}-`))?.name;
 
-async function send(method, port, path) {
+async function send(method, port, path, signal) {
 	const response = await fetch(url(port, path), {
 		method,
 		headers: { Accept: 'application/json' },
 		cache: 'no-store',
-		signal: AbortSignal.timeout(REQUEST_TIMEOUT),
+		signal,
 	});
 	if (!response.ok) {
 		throw new Error(`HTTP status ${response.status}`);
@@ -55,7 +56,21 @@ async function send(method, port, path) {
 	return response;
 }
 
-const get = async (port, path) => (await send('GET', port, path)).json();
+/**
+ * Reads a resource, with at most one request in flight. A request that times out is not aborted, because the instance
+ * would keep working on it, and further requests would pile up behind it.
+ */
+async function get(port, path) {
+	const target = url(port, path);
+	const signal = AbortSignal.timeout(REQUEST_TIMEOUT);
+	const timeout = new Promise((resolve, reject) => signal.onabort = () => reject(signal.reason));
+	while (pendingRequests.has(target)) {
+		await Promise.race([pendingRequests.get(target), timeout]);
+	}
+	const content = send('GET', port, path).then((response) => response.json());
+	pendingRequests.set(target, content.catch(() => {}).then(() => pendingRequests.delete(target)));
+	return Promise.race([content, timeout]);
+}
 
 /**
  * Sends an action to an instance that has just responded, because a paused one would perform it when it resumes.
@@ -68,7 +83,7 @@ async function perform(path) {
 		return 'No instance is responding.';
 	}
 	try {
-		await send('POST', responder.port, path);
+		await send('POST', responder.port, path, AbortSignal.timeout(REQUEST_TIMEOUT));
 		return null;
 	}
 	catch (error) {
@@ -489,7 +504,9 @@ function describeAttempt({ instanceId, status }, index) {
 find('#switch').onclick = async () => {
 	const enabled = find('#switch').getAttribute('aria-checked') !== 'true';
 	find('#switch-message').textContent = '';
+	find('#switch').setAttribute('aria-busy', true);
 	find('#switch-message').textContent = await perform(`/demo/dlock?enabled=${enabled}`) ?? '';
+	find('#switch').removeAttribute('aria-busy');
 };
 
 find('#failover').onclick = () => requestFailover('/demo/redis/failover', 'is being replaced by a replica…');

@@ -29,6 +29,14 @@ class DemoController {
 	/** Enough to keep an invoice visible until a paused instance tries to commit it. */
 	private static final int VISIBLE_INVOICES = 12;
 
+	/**
+	 * An invoice is not sent again after this many later ones, which take half an hour.
+	 */
+	private static final int UNSETTLED_INVOICES = 1000;
+
+	/** One account per instance, so that a pause never waits for a paused instance. */
+	private static final List<String> PAUSE_CUSTOMERS = List.of("Cafe", "Dentist", "Tailor");
+
 	private final JdbcClient jdbc;
 
 	private final LockRegistry locks;
@@ -51,6 +59,9 @@ class DemoController {
 
 	private final boolean sentinel;
 
+	/** The invoices that have all been sent, which later polls do not read again. */
+	private volatile Duplicates settled = new Duplicates(0, 0, 0);
+
 	DemoController(JdbcClient jdbc, LockRegistry locks, DlockSwitch dlockSwitch, InvoiceRepository invoices,
 			AccountService accounts, PausingInvoicePrinter printer, LockEventRecorder events,
 			@Value("${dlock.instance-id}") String instanceName, @Value("${demo.store:${dlock.store}}") String store,
@@ -71,25 +82,32 @@ class DemoController {
 	@GetMapping("/demo")
 	State state() {
 		boolean leader = this.locks.joinElection("billing-imports").isLeader();
-		List<Invoice> latest = findLatestInvoices();
-		Duplicates duplicates = countDuplicates();
+		Duplicates settled = this.settled;
+		List<Invoice> latest = findLatestInvoices(settled.lastInvoice());
+		List<WaitingInvoice> waiting = findWaitingInvoices(settled.lastInvoice());
+		Duplicates duplicates = countDuplicates(settled, Long.MAX_VALUE);
+		long lastOld = latest.isEmpty() ? 0 : latest.get(0).id() - UNSETTLED_INVOICES;
+		long lastSettled = waiting.stream().mapToLong((invoice) -> invoice.id() - 1).reduce(lastOld, Math::min);
+		if (lastSettled > settled.lastInvoice()) {
+			this.settled = countDuplicates(settled, lastSettled);
+		}
 		return new State(this.ports, this.store, this.sentinel, this.dlockSwitch.isEnabled(), leader,
-				duplicates.locked(), duplicates.total() - duplicates.locked(), latest, findDeliveries(latest),
-				findWaitingInvoices(), this.events.getEntries());
+				duplicates.locked(), duplicates.total() - duplicates.locked(), latest, findDeliveries(latest), waiting,
+				this.events.getEntries());
 	}
 
-	private List<Invoice> findLatestInvoices() {
-		return this.jdbc.sql("SELECT * FROM invoice ORDER BY id DESC LIMIT ?")
-			.param(VISIBLE_INVOICES)
+	private List<Invoice> findLatestInvoices(long after) {
+		return this.jdbc.sql("SELECT * FROM invoice WHERE id > ? ORDER BY id DESC LIMIT ?")
+			.params(after, VISIBLE_INVOICES)
 			.query(Invoice.class)
 			.list();
 	}
 
-	private List<WaitingInvoice> findWaitingInvoices() {
+	private List<WaitingInvoice> findWaitingInvoices(long after) {
 		String sql = """
-				SELECT id, DATEDIFF(MILLISECOND, created_at, CURRENT_TIMESTAMP) AS delay_millis
-				FROM invoice WHERE id NOT IN (SELECT invoice FROM outbox)""";
-		return this.jdbc.sql(sql).query(WaitingInvoice.class).list();
+				SELECT i.id, DATEDIFF(MILLISECOND, created_at, CURRENT_TIMESTAMP) AS delay_millis
+				FROM invoice i LEFT JOIN outbox o ON o.invoice = i.id WHERE i.id > ? AND o.invoice IS NULL""";
+		return this.jdbc.sql(sql).param(after).query(WaitingInvoice.class).list();
 	}
 
 	private List<Delivery> findDeliveries(List<Invoice> invoices) {
@@ -97,7 +115,7 @@ class DemoController {
 		String sql = """
 				SELECT o.id, o.invoice, sender, FALSE AS rejected, token IS NOT NULL AS locked,
 					DATEDIFF(MILLISECOND, created_at, sent_at) AS delay_millis
-				FROM outbox o JOIN invoice i ON i.id = o.invoice WHERE o.invoice >= ?
+				FROM outbox o LEFT JOIN invoice i ON i.id = o.invoice WHERE o.invoice >= ?
 				UNION ALL SELECT NULL, invoice, sender, TRUE, TRUE, 0 FROM demo_rejected ORDER BY 1""";
 		return this.jdbc.sql(sql).param(oldest).query(Delivery.class).list();
 	}
@@ -106,12 +124,16 @@ class DemoController {
 	 * Counts the deliveries of invoices that had already been sent. A second delivery
 	 * under a lock counts against dlock, even if the invoice was also sent without one.
 	 */
-	private Duplicates countDuplicates() {
+	private Duplicates countDuplicates(Duplicates earlier, long lastInvoice) {
 		String sql = """
 				SELECT COUNT(*) - COUNT(DISTINCT invoice) AS total,
 					COUNT(token) - COUNT(DISTINCT invoice) FILTER (WHERE token IS NOT NULL) AS locked
-				FROM outbox""";
-		return this.jdbc.sql(sql).query(Duplicates.class).single();
+				FROM outbox WHERE invoice > ? AND invoice <= ?""";
+		return this.jdbc.sql(sql)
+			.params(earlier.lastInvoice(), lastInvoice)
+			.query((row, index) -> new Duplicates(lastInvoice, earlier.total() + row.getInt("total"),
+					earlier.locked() + row.getInt("locked")))
+			.single();
 	}
 
 	@PostMapping("/demo/dlock")
@@ -127,7 +149,9 @@ class DemoController {
 	/** Pauses this JVM while it charges an invoice, so that its commit is stale. */
 	@PostMapping("/demo/pause")
 	void pause() throws InterruptedException {
-		Invoice invoice = this.invoices.create("Hotel", 100);
+		// The names end in consecutive digits, so their hash codes are consecutive too.
+		String customer = PAUSE_CUSTOMERS.get(Math.floorMod(this.instanceName.hashCode(), PAUSE_CUSTOMERS.size()));
+		Invoice invoice = this.invoices.create(customer, 100);
 		this.printer.pauseAfterNextInvoice();
 		try {
 			this.accounts.charge(invoice);
@@ -179,7 +203,8 @@ class DemoController {
 	record Delivery(long invoice, String sender, boolean rejected, boolean locked, long delayMillis) {
 	}
 
-	record Duplicates(int total, int locked) {
+	/** The duplicate deliveries of all invoices up to a number. */
+	record Duplicates(long lastInvoice, int total, int locked) {
 	}
 
 }

@@ -1,0 +1,58 @@
+package io.dlock.sample.demo;
+
+import io.dlock.sample.AccountService;
+import io.dlock.sample.Invoice;
+import io.dlock.sample.InvoiceRepository;
+import io.dlock.sample.LockEventRecorder;
+import io.dlock.sample.demo.DemoController.WaitingInvoice;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.jdbc.core.JdbcTemplate;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * Tests the queries of the demo and the sample with 50,000 invoices. A quadratic query
+ * exceeds the database's timeout. H2 would hide it by reusing the result of a subquery,
+ * which it cannot do while other instances are writing, so that is disabled.
+ */
+@Tag("slow")
+@Tag("starters")
+@SpringBootTest(
+		classes = { EmptyApplication.class, DemoController.class, DlockSwitch.class, PausingInvoicePrinter.class,
+				AccountService.class, InvoiceRepository.class, LockEventRecorder.class },
+		properties = { "dlock.store=memory",
+				"spring.datasource.url=jdbc:h2:mem:many;QUERY_TIMEOUT=30000;OPTIMIZE_REUSE_RESULTS=0" })
+class ManyInvoicesTests {
+
+	@Test
+	void oldDuplicatesAndOpenInvoicesAreFound(@Autowired JdbcTemplate jdbc, @Autowired DemoController controller,
+			@Autowired InvoiceRepository invoices, @Autowired AccountService accounts) throws InterruptedException {
+		Invoice duplicated = invoices.create("Hotel", 1);
+		invoices.send(duplicated, 1L);
+		invoices.send(duplicated, null);
+		Invoice open = invoices.create("Hotel", 2);
+		jdbc.update("INSERT INTO invoice (customer, amount) SELECT 'Bakery', 10 FROM SYSTEM_RANGE(1, 50000)");
+		jdbc.update("INSERT INTO outbox (invoice, sender, token) SELECT id, 'a', 1 FROM invoice WHERE id > ?",
+				open.id());
+
+		assertThat(invoices.findOpen()).containsExactly(open);
+		for (int poll = 0; poll < 2; poll++) {
+			assertThat(controller.state().waiting()).extracting(WaitingInvoice::id).containsExactly(open.id());
+		}
+		accounts.charge(open);
+		accounts.charge(open);
+		// The first poll settles the old invoices, and the second relies on that.
+		for (int poll = 0; poll < 2; poll++) {
+			DemoController.State state = controller.state();
+			assertThat(state.waiting()).isEmpty();
+			assertThat(state.invoices()).hasSize(12);
+			assertThat(state.duplicatesWithDlock()).isZero();
+			assertThat(state.duplicatesWithoutDlock()).isOne();
+		}
+	}
+
+}
