@@ -1,6 +1,6 @@
 // Confirms and performs the user's actions.
 
-import { byId, restoreFocus } from './dashboard-dom.js';
+import { byId, element, restoreFocus } from './dashboard-dom.js';
 
 /**
  * Performs an action once the user has confirmed it. A failure stays visible until the user dismisses it or confirms
@@ -18,6 +18,7 @@ export function confirmAction({ action, explanation, confirmLabel, perform }) {
 			return;
 		}
 		showFailure('');
+		const pending = byId('pending-actions').appendChild(element('p', `The request to ${action} is pending...`));
 		try {
 			await perform();
 			document.dispatchEvent(new Event('actionperformed'));
@@ -26,6 +27,7 @@ export function confirmAction({ action, explanation, confirmLabel, perform }) {
 			const outcome = error.rejected ? `Failed to ${action}.` : `The request to ${action} may or may not have taken effect.`;
 			showFailure(`${outcome} ${error.message}`);
 		}
+		pending.remove();
 	};
 	dialog.showModal();
 }

@@ -145,7 +145,7 @@ function renderJobSummary(jobs, snapshot) {
 		parts.push(`${pausedJobs} paused`);
 	}
 	const historyKnown = jobs.every(({ executions }) => executions);
-	setText(byId('jobs-summary'), historyKnown ? parts.join(', ') : '');
+	setText(byId('jobs-summary'), historyKnown && (jobs.length > 0 || !searchText()) ? parts.join(', ') : '');
 	byId('jobs-summary').className = healthy ? 'muted' : 'error';
 }
 
@@ -160,7 +160,8 @@ export function renderJobs(snapshot) {
 	setVisible(details, tasks.length > 0);
 	setText(details.querySelector('summary'), `${count(tasks.length, 'scheduled method')} without @SingletonJob, running on every instance`);
 	updateChildren(details.querySelector('ul'), tasks.map((task) => element('li', task, 'id')));
-	setVisible(byId('jobs-section'), !byId('jobs').hidden || !details.hidden);
+	setVisible(byId('no-jobs'), byId('jobs').hidden && snapshot.jobs.length > 0);
+	setVisible(byId('jobs-section'), snapshot.jobs.length > 0 || !details.hidden);
 }
 
 /** A failed worker is restarted within a minute, so one that keeps failing always has a recent failure. */

@@ -11,6 +11,7 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
+import com.zaxxer.hikari.HikariDataSource;
 import io.dlock.DistributedSemaphore;
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
@@ -19,6 +20,7 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.history.HistoryEntry.EventType;
+import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.testing.Timing;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
@@ -465,10 +467,58 @@ class DashboardBrowserTests extends DashboardTestSupport {
 		await(() -> text("#alert").get(0).contains("session has expired"));
 	}
 
-	private void logInAndRunJob() {
+	@Test
+	void jobsWorkersAndLocksWorkBehindLoginOnJdbcStore() throws Exception {
+		openWithoutRedis(SecuredWorker.class, "dlock.store=jdbc", "dlock.command-timeout=5s", "dlock.ttl=1m");
+		logIn();
+		await(() -> text("#workers .local").equals(List.of("this instance")));
+		assertThat(text("#store").get(0)).contains("JDBC");
+		assertHasNoErrors();
+
+		click("button[aria-label^='Run'][aria-label$='nightly']");
+		confirm();
+		await(() -> text("#jobs tr[data-key*='nightly'] td").get(1).contains("Started by user 'alice'"));
+		click("button[aria-label^='Pause'][aria-label$='nightly']");
+		confirm();
+		await(() -> text("#jobs tr[data-key*='nightly'] td").get(3).contains("by user 'alice'"));
+		try (Lease lease = this.application.getBean(LockRegistry.class).obtain("invoices").acquire()) {
+			click("button[aria-label='Force release invoices']");
+			confirm();
+			await(() -> !lease.isValid());
+		}
+		screenshot("jdbc", 1280, 1300);
+	}
+
+	@Test
+	void pageSaysThatActionIsPendingAndThatNoJobMatches() {
+		open();
+		browser.executeScript("""
+				const send = fetch;
+				const released = new Promise((resolve) => window.release = resolve);
+				fetch = (url, options) => options.method === 'GET' ? send(url, options)
+					: released.then(() => send(url, { ...options, signal: null }))""");
+		click("button[aria-label='Pause jobs.nightly']");
+		confirm();
+		await(() -> text("#pending-actions").get(0).contains("pause job 'jobs.nightly'"));
+		browser.executeScript("release()");
+		await(() -> text("#pending-actions p").isEmpty() && text("#jobs .warning").contains("paused"));
+		this.application.getBean(JobOperations.class).setPaused("jobs.nightly", false, "a test");
+
+		assertThat(browser.findElement(By.id("no-jobs")).isDisplayed()).isFalse();
+		browser.findElement(By.id("search")).click();
+		browser.findElement(By.id("search")).sendKeys("no such job");
+		await(() -> browser.findElement(By.id("no-jobs")).isDisplayed());
+		assertThat(text("#jobs-summary")).containsExactly("");
+	}
+
+	private void logIn() {
 		browser.findElement(By.name("username")).sendKeys("alice");
 		browser.findElement(By.name("password")).sendKeys("secret");
 		click("button[type=submit]");
+	}
+
+	private void logInAndRunJob() {
+		logIn();
 		await(() -> text("#store").contains("Redis at localhost:" + this.redis.port()));
 
 		assertHasNoErrors();
@@ -538,6 +588,22 @@ class DashboardBrowserTests extends DashboardTestSupport {
 		@Scheduled(cron = "* * * * * *")
 		void run() throws InterruptedException {
 			END.get().await();
+		}
+
+	}
+
+	static class SecuredWorker extends EndpointTestApplication {
+
+		@Bean
+		HikariDataSource dataSource() {
+			HikariDataSource dataSource = new HikariDataSource();
+			dataSource.setJdbcUrl("jdbc:h2:mem:dashboard");
+			return dataSource;
+		}
+
+		@SingletonWorker("feed")
+		void read() throws InterruptedException {
+			new CountDownLatch(1).await();
 		}
 
 	}

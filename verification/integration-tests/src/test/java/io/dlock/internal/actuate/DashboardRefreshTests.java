@@ -164,6 +164,10 @@ class DashboardRefreshTests extends DashboardTestSupport {
 			await(() -> text("#alert").get(0).contains("has been unavailable since")
 					&& !text("#store.error").isEmpty());
 			awaitRows();
+			browser.executeScript(
+					"window.undimmed = false; setInterval(() => undimmed ||= !document.querySelector('.stale'), 50)");
+			awaitRefreshes(2);
+			assertThat(browser.executeScript("return undimmed")).isEqualTo(false);
 			screenshot("outage", 1280, 900);
 		}
 		finally {

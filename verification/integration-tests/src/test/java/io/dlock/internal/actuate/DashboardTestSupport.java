@@ -78,11 +78,17 @@ abstract class DashboardTestSupport {
 	}
 
 	void open(Class<?> configuration, String... properties) {
+		openWithoutRedis(configuration,
+				Stream
+					.concat(Stream.of("dlock.host=localhost", "dlock.port=" + this.redis.port()), Stream.of(properties))
+					.toArray(String[]::new));
+	}
+
+	void openWithoutRedis(Class<?> configuration, String... properties) {
 		this.application = new SpringApplicationBuilder(configuration)
-			.properties("server.port=0", "dlock.host=localhost", "dlock.port=" + this.redis.port(),
-					"management.endpoints.web.exposure.include=dlock", "management.endpoint.dlock.access=unrestricted",
-					"spring.security.user.name=alice", "spring.security.user.password=secret",
-					"management.endpoints.web.base-path=/manage",
+			.properties("server.port=0", "management.endpoints.web.exposure.include=dlock",
+					"management.endpoint.dlock.access=unrestricted", "spring.security.user.name=alice",
+					"spring.security.user.password=secret", "management.endpoints.web.base-path=/manage",
 					"management.endpoints.web.path-mapping.dlock=ops/locks")
 			.properties(EndpointTestApplication.jacksonProperties())
 			.properties(properties)
