@@ -8,6 +8,7 @@ import java.util.function.Supplier;
 
 import io.dlock.LockException;
 import io.dlock.LockHolder;
+import io.dlock.internal.actuate.DlockEndpoint.WorkersDescriptor.WorkerDescriptor;
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.job.history.ExecutionRecord.State;
 import io.dlock.internal.job.history.JobCancellation;
@@ -191,26 +192,14 @@ public class DlockEndpoint {
 	}
 
 	/**
-	 * Pauses the schedule of a job on all instances. A running execution continues.
+	 * Pauses or resumes the schedule of a job on all instances. A running execution
+	 * continues.
 	 * @param name the name of the job
+	 * @param paused {@code true} to pause the job, {@code false} to resume it
 	 * @param user describes the caller in the log and in the job's state
 	 * @return the new state of the schedule
 	 */
-	public JobPauseDescriptor pauseJob(String name, String user) {
-		return setPaused(name, true, user);
-	}
-
-	/**
-	 * Resumes the schedule of a job on all instances.
-	 * @param name the name of the job
-	 * @param user describes the caller in the log and in the job's state
-	 * @return the new state of the schedule
-	 */
-	public JobPauseDescriptor resumeJob(String name, String user) {
-		return setPaused(name, false, user);
-	}
-
-	private JobPauseDescriptor setPaused(String name, boolean paused, String user) {
+	public JobPauseDescriptor setPaused(String name, boolean paused, String user) {
 		requireJobWithKey(name);
 		boolean scheduled = unwrap(() -> this.jobs.setPaused(name, paused, user));
 		if (!scheduled) {
@@ -244,7 +233,7 @@ public class DlockEndpoint {
 	 * @return the workers
 	 */
 	public WorkersDescriptor workers() {
-		return WorkersDescriptor.of(this.workers.describe(this.registry.get()));
+		return new WorkersDescriptor(this.workers.describe(registry()).stream().map(WorkerDescriptor::of).toList());
 	}
 
 	InternalRegistry registry() {
@@ -351,10 +340,6 @@ public class DlockEndpoint {
 	 * @param workers the {@code @SingletonWorker} methods
 	 */
 	public record WorkersDescriptor(List<WorkerDescriptor> workers) implements OperationResponseBody {
-
-		static WorkersDescriptor of(List<WorkerReport> workers) {
-			return new WorkersDescriptor(workers.stream().map(WorkerDescriptor::of).toList());
-		}
 
 		/**
 		 * Description of a worker.

@@ -66,12 +66,12 @@ public class DlockEndpointJmxExtension {
 
 	@WriteOperation
 	public JobPauseDescriptor pauseJob(String name) {
-		return this.delegate.pauseJob(name, USER);
+		return this.delegate.setPaused(name, true, USER);
 	}
 
 	@WriteOperation
 	public JobPauseDescriptor resumeJob(String name) {
-		return this.delegate.resumeJob(name, USER);
+		return this.delegate.setPaused(name, false, USER);
 	}
 
 	@ReadOperation

@@ -103,8 +103,8 @@ public abstract class DlockEndpointWebExtension {
 			return switch (String.valueOf(action)) {
 				case "run" -> this.delegate.runJob(name, user);
 				case "cancel" -> this.delegate.cancelJob(name, user);
-				case "pause" -> this.delegate.pauseJob(name, user);
-				case "resume" -> this.delegate.resumeJob(name, user);
+				case "pause" -> this.delegate.setPaused(name, true, user);
+				case "resume" -> this.delegate.setPaused(name, false, user);
 				default -> throw new IllegalArgumentException("'action' must be one of run, cancel, pause or resume");
 			};
 		});

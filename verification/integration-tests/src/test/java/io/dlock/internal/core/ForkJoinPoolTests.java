@@ -103,7 +103,7 @@ class ForkJoinPoolTests {
 				call("transaction", () -> transaction.executeWithoutResult((status) -> service.locked())),
 				call("list locks", () -> endpoint.locks(null)), call("list workers", endpoint::workers),
 				call("list jobs", () -> assertThat(endpoint.jobs().jobs()).allMatch((job) -> job.key() != null)),
-				call("pause job", () -> endpoint.pauseJob("scheduled", "alice")), call("run job", () -> {
+				call("pause job", () -> endpoint.setPaused("scheduled", true, "alice")), call("run job", () -> {
 					endpoint.runJob("scheduled", "alice");
 					await().until(() -> registry.holder("scheduled").isEmpty());
 				}));
