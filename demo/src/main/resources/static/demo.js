@@ -138,6 +138,7 @@ function addInstance(port, index) {
 				instance.killedAt = clickedAt;
 			}
 			instance.pausing = label === 'Pause';
+			renderInstance(instance);
 			// A killed instance never responds, and a paused one only when it resumes.
 			await fetch(url(port, path), { method: 'POST' }).catch(() => {});
 			instance.pausing = false;
@@ -226,8 +227,8 @@ function renderInstance(instance) {
 	}[instance.state];
 	instance.header.className = instance.state;
 	instance.status.textContent = label;
-	append(instance.status, 'span', detail);
-	instance.buttons.forEach((button) => button.disabled = !isOnline(instance));
+	append(instance.status, 'span', instance.pausing && isOnline(instance) ? ': pausing…' : detail);
+	instance.buttons.forEach((button) => button.disabled = !isOnline(instance) || instance.pausing);
 	for (const cell of document.querySelectorAll(`td:nth-of-type(${instances.indexOf(instance) + 1})`)) {
 		cell.classList.toggle('offline', !isOnline(instance));
 	}
