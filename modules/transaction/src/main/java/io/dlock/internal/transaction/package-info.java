@@ -23,8 +23,9 @@
  * <li>Before a savepoint, the leases are checked if the registry has lost any lease since
  * the last such check. A batch must stop after a loss, but checking every lease for every
  * item would take quadratic time.
- * <li>Before the commit, the persistence context is flushed, the fence is applied and the
- * leases are checked.
+ * <li>Before the commit, the fence is applied and the leases are checked. This must
+ * follow JPA's flush, so Hibernate runs it from within its commit. With another provider,
+ * dlock flushes first.
  * <li>After the commit, the handles are released. This follows the {@code afterCommit()}
  * callbacks, so that a stale value cannot overwrite a newer one in a cache, and precedes
  * transactional event listeners.

@@ -14,11 +14,13 @@ import jakarta.persistence.Id;
 import jakarta.persistence.JoinColumn;
 import jakarta.persistence.ManyToOne;
 import jakarta.persistence.OneToMany;
+import jakarta.persistence.PostPersist;
 import org.hibernate.Interceptor;
 import org.hibernate.annotations.Immutable;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.hibernate.event.service.spi.EventListenerRegistry;
 import org.hibernate.event.spi.EventType;
+import org.hibernate.event.spi.PreInsertEventListener;
 import org.hibernate.event.spi.PreLoadEventListener;
 import org.hibernate.event.spi.PreUpdateEventListener;
 import org.hibernate.type.Type;
@@ -54,6 +56,8 @@ class BackOffice {
 			CREATE TABLE basket AS SELECT 1 AS id, 0 AS total;
 			CREATE TABLE line (id INT, basket INT, price INT, chosen BOOLEAN);
 			INSERT INTO line VALUES (1, 1, 10, TRUE), (2, 1, 500, FALSE);
+			CREATE TABLE card (id INT, iban VARCHAR);
+			CREATE TABLE receipt (id INT, number VARCHAR);
 			CREATE TABLE refund (id INT, paid INT);
 			INSERT INTO refund VALUES (1, 0), (2, 0), (3, 0);
 			CREATE VIEW open_refund AS SELECT ROW_NUMBER() OVER (ORDER BY id DESC) AS id, id AS refund
@@ -70,7 +74,8 @@ class BackOffice {
 
 	List<Map<String, Object>> rows() {
 		return this.shards.stream()
-			.flatMap((each) -> Stream.of("account", "tenant.account", "payee", "debtor", "basket", "line", "refund")
+			.flatMap((each) -> Stream
+				.of("account", "tenant.account", "payee", "debtor", "basket", "line", "card", "receipt", "refund")
 				.flatMap((table) -> new JdbcTemplate(each).queryForList("SELECT * FROM " + table + " ORDER BY id")
 					.stream()))
 			.toList();
@@ -96,10 +101,12 @@ class BackOffice {
 		LocalContainerEntityManagerFactoryBean unit = new LocalContainerEntityManagerFactoryBean();
 		unit.setDataSource(dataSource);
 		unit.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
-		unit.setManagedTypes(PersistenceManagedTypes
-			.of(Stream.of(Account.class, Payee.class, Debtor.class, Basket.class, Line.class, OpenRefund.class)
-				.map(Class::getName)
-				.toList(), List.of()));
+		unit.setManagedTypes(
+				PersistenceManagedTypes.of(Stream
+					.of(Account.class, Payee.class, Debtor.class, Basket.class, Line.class, Card.class, Receipt.class,
+							OpenRefund.class)
+					.map(Class::getName)
+					.toList(), List.of()));
 		// A session that kept its connection could not switch to another shard.
 		unit.setJpaPropertyMap(Map.of("hibernate.session_factory.interceptor", new Decryption(),
 				"hibernate.connection.handling_mode", "DELAYED_ACQUISITION_AND_RELEASE_AFTER_TRANSACTION"));
@@ -118,6 +125,12 @@ class BackOffice {
 		});
 		listeners.getEventListenerGroup(EventType.PRE_UPDATE).appendListener((PreUpdateEventListener) (event) -> {
 			if (event.getEntity() instanceof Debtor || event.getEntity() instanceof Payee) {
+				convertIban(event.getState(), "#"::concat);
+			}
+			return false;
+		});
+		listeners.getEventListenerGroup(EventType.PRE_INSERT).appendListener((PreInsertEventListener) (event) -> {
+			if (event.getEntity() instanceof Card) {
 				convertIban(event.getState(), "#"::concat);
 			}
 			return false;
@@ -205,6 +218,33 @@ class BackOffice {
 		int price;
 
 		boolean chosen;
+
+	}
+
+	/** A second flush would overwrite its encrypted column with the plain text. */
+	@Entity(name = "card")
+	static class Card {
+
+		@Id
+		int id;
+
+		String iban = "DE03";
+
+	}
+
+	/** A second flush would store its masked number. */
+	@Entity(name = "receipt")
+	static class Receipt {
+
+		@Id
+		int id;
+
+		String number = "4711";
+
+		@PostPersist
+		void mask() {
+			this.number = "****";
+		}
 
 	}
 

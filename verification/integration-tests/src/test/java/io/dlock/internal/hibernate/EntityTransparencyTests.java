@@ -9,9 +9,11 @@ import java.util.stream.Stream;
 import io.dlock.LockRegistry;
 import io.dlock.internal.hibernate.BackOffice.Account;
 import io.dlock.internal.hibernate.BackOffice.Basket;
+import io.dlock.internal.hibernate.BackOffice.Card;
 import io.dlock.internal.hibernate.BackOffice.Debtor;
 import io.dlock.internal.hibernate.BackOffice.OpenRefund;
 import io.dlock.internal.hibernate.BackOffice.Payee;
+import io.dlock.internal.hibernate.BackOffice.Receipt;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import org.hibernate.FlushMode;
@@ -106,6 +108,10 @@ class EntityTransparencyTests {
 				request.entities().createQuery("update account set balance = balance + 1").executeUpdate();
 				request.entities().find(Account.class, 1);
 			});
+		}), named("a new column that a listener encrypts", (request) -> {
+			request.locked(() -> request.entities().persist(new Card()));
+		}), named("a callback that masks an inserted entity", (request) -> {
+			request.locked(() -> request.entities().persist(new Receipt()));
 		}), named("a loop of locks", (request) -> {
 			Account account = request.entities().find(Account.class, 1);
 			for (int i = 0; i < 3; i++) {

@@ -24,6 +24,7 @@ import io.dlock.LockOptions;
 import io.dlock.LockRegistry;
 import io.dlock.LockedRunnable;
 import io.dlock.StaleLockException;
+import io.dlock.internal.hibernate.CommitCheck;
 import io.dlock.internal.sql.AdvisoryLocks;
 import io.dlock.internal.sql.Dialect;
 import io.dlock.testing.DatabaseServer;
@@ -52,6 +53,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
+import org.springframework.orm.jpa.EntityManagerFactoryUtils;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
@@ -409,7 +411,10 @@ class CommitGateTests {
 			manager.addListener(first);
 			String before = first.sessionState();
 			AtomicReference<String> atCommit = new AtomicReference<>();
-			first.atNextCommit(() -> atCommit.set(first.sessionState()));
+			// Follows dlock's own check within Hibernate's commit.
+			first.atNextCommit(
+					() -> CommitCheck.register(EntityManagerFactoryUtils.getTransactionalEntityManager(entityManagers),
+							() -> atCommit.set(first.sessionState())));
 			first.lock()
 				.run(() -> new TransactionTemplate(manager)
 					.executeWithoutResult((status) -> first.jdbc.update("UPDATE account SET balance = 1")));

@@ -20,6 +20,7 @@ import io.dlock.testing.SchemaScripts;
 import io.dlock.testing.ThreadPerTask;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import org.hibernate.engine.spi.SessionImplementor;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -42,9 +43,11 @@ import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.vendor.HibernateJpaDialect;
 import org.springframework.transaction.TransactionStatus;
+import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.TransactionTimedOutException;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.interceptor.TransactionAspectSupport;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -53,6 +56,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
+import static org.mockito.AdditionalAnswers.delegatesTo;
+import static org.mockito.BDDMockito.willReturn;
+import static org.mockito.Mockito.mock;
 
 /**
  * Tests that a transaction commits exactly when dlock reports that it does. Each case
@@ -233,8 +239,42 @@ class TransactionOutcomeTests {
 	@Test
 	void leaseThatIsLostDuringFlushRollsBack() {
 		TransactionalApplication application = applications.get(Manager.JPA);
+		List<Integer> statuses = new ArrayList<>();
+		assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> persist(application, () -> {
+			TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+
+				@Override
+				public void afterCompletion(int status) {
+					statuses.add(status);
+				}
+
+			});
+			Fault.LOST_LEASE.inject(application);
+		}));
+		assertThat(rows()).isEmpty();
+		assertThat(statuses).containsExactly(TransactionSynchronization.STATUS_ROLLED_BACK);
+	}
+
+	@Test
+	void leaseThatIsLostDuringFlushOfOtherProviderRollsBack() {
+		TransactionalApplication application = applications.get(Manager.JPA);
+		JpaTransactionManager manager = new JpaTransactionManager(application.entities.getEntityManagerFactory()) {
+
+			@Override
+			protected EntityManager createEntityManagerForTransaction() {
+				EntityManager entities = mock(SessionImplementor.class,
+						delegatesTo(super.createEntityManagerForTransaction().getDelegate()));
+				willReturn("another provider").given(entities).getDelegate();
+				return entities;
+			}
+
+		};
+		application.binding.register(manager);
+		Booking booking = new Booking();
+		booking.onFlush = () -> Fault.LOST_LEASE.inject(application);
 		assertThatExceptionOfType(StaleLockException.class)
-			.isThrownBy(() -> persist(application, () -> Fault.LOST_LEASE.inject(application)));
+			.isThrownBy(() -> application.service.locked(() -> new TransactionTemplate(manager)
+				.executeWithoutResult((status) -> application.entities.persist(booking))));
 		assertThat(rows()).isEmpty();
 	}
 
@@ -252,12 +292,13 @@ class TransactionOutcomeTests {
 	}
 
 	@Test
-	void conflictOfApplicationDuringFlushAfterCommitKeepsItsType() {
+	void conflictOfApplicationDuringFlushAfterCommitFailsAsWithoutLock() {
 		TransactionalApplication application = applications.get(Manager.JPA);
-		assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> application.service
+		RuntimeException conflict = new OptimisticLockingFailureException("The booking has changed");
+		assertThatExceptionOfType(TransactionSystemException.class).isThrownBy(() -> application.service
 			.inTransaction(() -> Position.AFTER_COMMIT.run(() -> persist(application, () -> {
-				throw new OptimisticLockingFailureException("The booking has changed");
-			}))));
+				throw conflict;
+			})))).havingRootCause().isSameAs(conflict);
 	}
 
 	@Test
