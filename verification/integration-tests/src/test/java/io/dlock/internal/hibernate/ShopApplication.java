@@ -13,6 +13,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import io.dlock.annotation.WithLock;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import jakarta.persistence.EntityManagerFactory;
+import org.hibernate.Interceptor;
 import org.hibernate.bytecode.enhance.spi.DefaultEnhancementContext;
 import org.hibernate.bytecode.internal.bytebuddy.BytecodeProviderImpl;
 import org.hibernate.context.spi.CurrentTenantIdentifierResolver;
@@ -79,10 +80,10 @@ class ShopApplication {
 			statements.add(sql);
 			return sql;
 		};
-		return unit("shop", dataSource,
-				Map.of("hibernate.session_factory.statement_inspector", recorder,
-						"hibernate.cache.region.factory_class", new MapRegionFactory()),
-				ENHANCED, Shop.Wallet.class.getName(), Shop.Customer.class.getName(), Shop.Company.class.getName(),
+		return unit("shop", dataSource, Map.of("hibernate.session_factory.statement_inspector", recorder,
+				"hibernate.session_factory.interceptor", new Interceptor() {
+				}, "hibernate.cache.region.factory_class", new MapRegionFactory()), ENHANCED,
+				Shop.Wallet.class.getName(), Shop.Customer.class.getName(), Shop.Company.class.getName(),
 				Shop.Item.class.getName(), Shop.Stock.class.getName(), Shop.Price.class.getName(),
 				Shop.Plan.class.getName(), Shop.Cart.class.getName(), Shop.Coupon.class.getName(),
 				Shop.Report.class.getName());
