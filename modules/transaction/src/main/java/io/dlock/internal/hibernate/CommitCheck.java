@@ -3,6 +3,7 @@ package io.dlock.internal.hibernate;
 import jakarta.persistence.EntityManager;
 import jakarta.transaction.Synchronization;
 import org.hibernate.Session;
+import org.hibernate.resource.transaction.spi.TransactionStatus;
 
 /**
  * A check that Hibernate runs after its own flush, immediately before it commits. If the
@@ -18,10 +19,11 @@ public record CommitCheck(Runnable check) implements Synchronization {
 
 	/**
 	 * Adds a check to the transaction of an entity manager.
-	 * @return false if the entity manager has no active Hibernate transaction
+	 * @return false if the entity manager has no Hibernate transaction that can commit
 	 */
 	public static boolean register(EntityManager entityManager, Runnable check) {
-		if (entityManager.getDelegate() instanceof Session session && session.getTransaction().isActive()) {
+		if (entityManager.getDelegate() instanceof Session session
+				&& session.getTransaction().getStatus() == TransactionStatus.ACTIVE) {
 			session.getTransaction().registerSynchronization(new CommitCheck(check));
 			return true;
 		}

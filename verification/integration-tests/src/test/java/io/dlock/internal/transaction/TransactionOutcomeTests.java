@@ -256,6 +256,29 @@ class TransactionOutcomeTests {
 	}
 
 	@Test
+	void firstLeaseThatIsAcquiredAndLostDuringFlushRollsBack() {
+		TransactionalApplication application = applications.get(Manager.JPA);
+		Booking booking = new Booking();
+		booking.onFlush = () -> {
+			application.service.locked(() -> book(application, "callback"));
+			Fault.LOST_LEASE.inject(application);
+		};
+		assertThatExceptionOfType(StaleLockException.class)
+			.isThrownBy(() -> application.service.inTransaction(() -> application.entities.persist(booking)));
+		assertThat(rows()).isEmpty();
+	}
+
+	@Test
+	void callbackThatFailsAfterLossDuringFlushIsRetryable() {
+		TransactionalApplication application = applications.get(Manager.JPA);
+		assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> persist(application, () -> {
+			Fault.LOST_LEASE.inject(application);
+			application.service.inNewTransaction(() -> book(application, "audit"));
+		}));
+		assertThat(rows()).isEmpty();
+	}
+
+	@Test
 	void leaseThatIsLostDuringFlushOfOtherProviderRollsBack() {
 		TransactionalApplication application = applications.get(Manager.JPA);
 		JpaTransactionManager manager = new JpaTransactionManager(application.entities.getEntityManagerFactory()) {
