@@ -6,7 +6,9 @@ import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 import io.dlock.LockException;
 import io.dlock.LockLostException;
@@ -20,6 +22,8 @@ import io.dlock.testing.SchemaScripts;
 import io.dlock.testing.ThreadPerTask;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import jakarta.transaction.Status;
+import jakarta.transaction.Synchronization;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -57,6 +61,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 import static org.mockito.AdditionalAnswers.delegatesTo;
+import static org.mockito.BDDMockito.willAnswer;
 import static org.mockito.BDDMockito.willReturn;
 import static org.mockito.Mockito.mock;
 
@@ -276,6 +281,26 @@ class TransactionOutcomeTests {
 			application.service.inNewTransaction(() -> book(application, "audit"));
 		}));
 		assertThat(rows()).isEmpty();
+	}
+
+	/** Hibernate runs its own after-commit callbacks before Spring's. */
+	@Test
+	void lossInAfterCommitCallbackOfHibernateIsNotRetryable() {
+		TransactionalApplication application = applications.get(Manager.JPA);
+		Synchronization audit = mock();
+		willAnswer((invocation) -> {
+			Fault.LOST_LEASE.inject(application);
+			application.service.inNewTransaction(() -> book(application, "audit"));
+			return null;
+		}).given(audit).afterCompletion(Status.STATUS_COMMITTED);
+		Throwable failure = catchThrowable(() -> application.service.required(() -> {
+			book(application, "outer");
+			application.entities.unwrap(SessionImplementor.class).accessTransaction().registerSynchronization(audit);
+		}));
+		assertThat(rows()).containsExactly("outer");
+		assertThat(Stream.iterate(failure, Objects::nonNull, Throwable::getCause))
+			.hasAtLeastOneElementOfType(LockLostException.class)
+			.doesNotHaveAnyElementsOfTypes(StaleLockException.class);
 	}
 
 	@Test
