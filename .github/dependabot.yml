@@ -11,8 +11,6 @@ updates:
       # Spring Boot is upgraded manually, because the starters must declare the oldest supported version.
       # See docs/internals/releasing.md.
       - dependency-name: "org.springframework.boot:*"
-      # Later versions no longer publish the test suite that dlock's lock provider is tested with.
-      - dependency-name: "net.javacrumbs.shedlock:*"
   - package-ecosystem: npm
     directory: /docs
     schedule:

@@ -20,7 +20,7 @@ body:
     id: versions
     attributes:
       label: Versions of dlock, Spring Boot and Java
-      placeholder: dlock 0.1.0, Spring Boot 4.2.1, Java 17
+      placeholder: dlock 0.1.0, Spring Boot 4.2.1, Java 25
     validations:
       required: true
   - type: input

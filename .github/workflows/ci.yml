@@ -46,11 +46,15 @@ jobs:
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          # The last version is the default. .ci/run finds JDK 25 through JAVA_HOME_25_X64.
+          # The last version is the default. .ci/run finds JDK 17 through JAVA_HOME_17_X64.
           java-version: |
-            25
             17
+            25
           cache: maven
+      - uses: actions/setup-node@v5
+        if: matrix.stage == 'site'
+        with:
+          node-version: 26
       # Provides MySQL and the latest Redis and Valkey.
       - uses: mamba-org/setup-micromamba@v2
       - name: Install servers

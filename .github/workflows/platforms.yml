@@ -22,8 +22,8 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { name: Windows, os: windows-latest, java: "17", mvnw: .\mvnw }
-          - { name: macOS, os: macos-latest, java: "17", mvnw: ./mvnw }
+          - { name: Windows, os: windows-latest, java: "25", mvnw: .\mvnw }
+          - { name: macOS, os: macos-latest, java: "25", mvnw: ./mvnw }
           - { name: Newest JDK, os: ubuntu-24.04, java: ">=27", mvnw: ./mvnw }
     steps:
       - uses: actions/checkout@v5

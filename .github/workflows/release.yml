@@ -27,7 +27,7 @@ jobs:
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
           # Writes a settings.xml that reads the user token from these environment variables.
           server-id: central
           server-username: CENTRAL_USERNAME

@@ -25,7 +25,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       # Fails unless GitHub Pages is enabled. See docs/internals/releasing.md.
       - id: pages
         uses: actions/configure-pages@v5

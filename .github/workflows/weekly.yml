@@ -25,10 +25,7 @@ jobs:
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          # The last version is the default. .ci/run finds JDK 25 through JAVA_HOME_25_X64.
-          java-version: |
-            25
-            17
+          java-version: 25
           cache: maven
       # Provides MySQL and the latest Redis.
       - uses: mamba-org/setup-micromamba@v2

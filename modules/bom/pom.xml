@@ -81,7 +81,7 @@
 			<plugin>
 				<groupId>org.codehaus.mojo</groupId>
 				<artifactId>flatten-maven-plugin</artifactId>
-				<version>1.10.1</version>
+				<version>1.10.2</version>
 				<configuration>
 					<flattenMode>ossrh</flattenMode>
 					<pomElements>

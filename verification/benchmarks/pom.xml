@@ -15,10 +15,11 @@
 	<description>Compares dlock with other distributed lock libraries</description>
 
 	<properties>
+		<maven.compiler.release>25</maven.compiler.release>
 		<maven.install.skip>true</maven.install.skip>
 		<maven.deploy.skip>true</maven.deploy.skip>
 
-		<redisson.version>4.8.0</redisson.version>
+		<redisson.version>4.9.0</redisson.version>
 		<shedlock.version>7.10.1</shedlock.version>
 	</properties>
 

@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source .ci/jdk
 
-RACES_JDK=$(find_jdk25)
+RACES_JDK=$(find_jdk 25)
 [[ -n $RACES_JDK ]] || { echo "Fray requires JDK 25. Install it and set JAVA_HOME_25 to its directory" >&2 && exit 1; }
 
 # Without JDK25_HOME, Fray downloads a JDK. The scripts in that directory delegate to the installed one.

@@ -201,6 +201,7 @@ public final class DlockAutoConfiguration {
 	@Bean
 	@ConditionalOnBean(value = LockEngine.class, search = SearchStrategy.CURRENT)
 	@Lazy(false)
+	@SuppressWarnings("ReferenceEquality") // Ignores other contexts.
 	ApplicationListener<ApplicationReadyEvent> dlockLeaderElections(ConfigurableApplicationContext context,
 			LockEngine engine, DlockProperties properties) {
 		ApplicationListener<ApplicationReadyEvent> listener = (event) -> {

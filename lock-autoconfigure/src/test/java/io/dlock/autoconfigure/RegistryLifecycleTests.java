@@ -169,7 +169,7 @@ class RegistryLifecycleTests {
 		return "valid: " + lease.isValid();
 	}
 
-	private enum Work {
+	enum Work {
 
 		CALL, LEASE, FUTURE
 

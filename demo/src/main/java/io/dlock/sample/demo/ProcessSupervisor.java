@@ -53,7 +53,7 @@ final class ProcessSupervisor implements AutoCloseable {
 		assertOpen();
 		Process process = command.get().start();
 		this.processes.add(process);
-		CompletableFuture<?> unused = process.onExit().thenRunAsync(() -> restart(process, command), RESTART_EXECUTOR);
+		CompletableFuture<?> _ = process.onExit().thenRunAsync(() -> restart(process, command), RESTART_EXECUTOR);
 		return process;
 	}
 

@@ -81,6 +81,7 @@ public class StartupHints implements ApplicationListener<ContextRefreshedEvent> 
 	}
 
 	@Override
+	@SuppressWarnings("ReferenceEquality") // Ignores other contexts.
 	public void onApplicationEvent(ContextRefreshedEvent event) {
 		if (this.context.isClosed()) {
 			return; // An earlier listener has closed it.
@@ -154,6 +155,7 @@ public class StartupHints implements ApplicationListener<ContextRefreshedEvent> 
 		}
 	}
 
+	@SuppressWarnings("ReferenceEquality") // Ignores other contexts.
 	private void onReady(ApplicationReadyEvent event) {
 		if (event.getApplicationContext() != this.context || this.context.isClosed()) {
 			return;

@@ -43,6 +43,7 @@ public class BackgroundWorkStarter implements ApplicationListener<SpringApplicat
 	}
 
 	@Override
+	@SuppressWarnings("ReferenceEquality") // Ignores other contexts.
 	public void onApplicationEvent(SpringApplicationEvent event) {
 		if (this.context.isClosed()) {
 			return; // An earlier listener has closed it.

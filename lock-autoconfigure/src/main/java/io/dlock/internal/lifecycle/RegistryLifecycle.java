@@ -137,6 +137,7 @@ public class RegistryLifecycle implements SmartLifecycle {
 
 	/** Withdraws from leader elections. Requests and jobs can still acquire locks. */
 	@EventListener
+	@SuppressWarnings("ReferenceEquality") // Ignores other contexts.
 	void onClosed(ContextClosedEvent event) {
 		if (event.getApplicationContext() == this.context) {
 			this.registry.drain();

@@ -54,7 +54,7 @@ public enum SeededBug {
 							? grant(request.id()) : CompletableFuture.completedFuture(result));
 				}
 
-				/** The token follows the store's clock, which a simulation controls. */
+				// The token follows the store's clock, which a simulation controls.
 				private CompletionStage<AcquireResult> grant(GrantId id) {
 					return describe(id.key()).thenApply(
 							(status) -> new AcquireResult.Granted(status.time().toEpochMilli() * 1000 + id.counter()));

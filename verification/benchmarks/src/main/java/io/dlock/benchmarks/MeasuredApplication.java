@@ -136,7 +136,7 @@ class MeasuredApplication {
 			ObjectProvider<EntityManager> jpa) {
 		EntityManager entities = jpa.getIfAvailable();
 		if (entities == null) {
-			return Map.of();
+			return new LinkedHashMap<>();
 		}
 		BiConsumer<Integer, Consumer<Runnable>> transaction = (size, around) -> transactions
 			.executeWithoutResult((status) -> {

@@ -25,6 +25,7 @@ public final class EarlyProxyPostProcessor implements LatePostProcessor {
 	}
 
 	@Override
+	@SuppressWarnings("ReferenceEquality") // A proxy can equal its target.
 	public Object postProcessAfterInitialization(Object bean, String beanName) {
 		Object original = this.proxyCreator.unwrapEarlyProxy(bean, beanName);
 		if (original != bean && bean instanceof ApplicationListener) {

@@ -132,6 +132,7 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 	}
 
 	/** Returns the object that an early proxy has replaced, or else the given bean. */
+	@SuppressWarnings("ReferenceEquality") // Equal objects are separate beans.
 	Object unwrapEarlyProxy(Object bean, String beanName) {
 		Object earlyProxy = this.earlyProxies.remove(beanName);
 		Object original = this.replacedBeans.remove(beanName);
@@ -139,6 +140,7 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 		return (original != null && bean == earlyProxy) ? original : bean;
 	}
 
+	@SuppressWarnings("ReferenceEquality") // Equal objects are separate beans.
 	private static boolean wraps(Object proxy, Object bean) {
 		Object target = AopProxyUtils.getSingletonTarget(proxy);
 		return target != null && (target == bean || wraps(target, bean));
@@ -195,6 +197,7 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 		return methods;
 	}
 
+	@SuppressWarnings("ReferenceEquality") // Equal objects are separate beans.
 	private static void addMissingAdvisors(Advised proxy, List<Advisor> chain) {
 		for (int i = 0; i < chain.size(); i++) {
 			if (i == proxy.getAdvisorCount() || proxy.getAdvisors()[i] != chain.get(i)) {

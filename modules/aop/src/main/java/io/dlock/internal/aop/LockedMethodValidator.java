@@ -55,6 +55,7 @@ public final class LockedMethodValidator {
 	}
 
 	/** Rejects a method that the proxy would call without acquiring the lock. */
+	@SuppressWarnings("ReferenceEquality") // Packages differ by class loader.
 	public static void validateInterceptable(Class<? extends Annotation> annotationType, Method method,
 			Class<?> beanClass, Object proxy) {
 		int modifiers = method.getModifiers();

@@ -22,6 +22,7 @@ import org.springframework.cache.interceptor.CacheInterceptor;
 record RepeatableAdvice(MethodInterceptor advice) implements MethodInterceptor {
 
 	/** Aspects, Spring's other advice and dlock's own advice are already repeatable. */
+	@SuppressWarnings("ReferenceEquality") // Packages differ by class loader.
 	static boolean isRequiredFor(Advice advice) {
 		Class<?> type = advice.getClass();
 		boolean thirdParty = !type.getName().startsWith("org.springframework.") && !(advice instanceof LockInterceptor)

@@ -71,6 +71,7 @@ public record DefaultLeaseGroup(List<Lease> leases) implements LeaseGroup, Admis
 	}
 
 	/** Closes all scopes, innermost first, and throws the first failure. */
+	@SuppressWarnings("ReferenceEquality") // An exception cannot suppress itself.
 	private static void exit(Deque<ThreadLeases.Scope> entered) {
 		try {
 			while (!entered.isEmpty()) {

@@ -18,13 +18,11 @@ public final class SchemaScript {
 
 	private static final String CREATE = "CREATE TABLE IF NOT EXISTS ";
 
-	/** Users refer to this class path location, so it must not follow the package. */
-	private static final String LOCATION = "io/dlock/jdbc/schema-%s.sql";
-
 	private final String location;
 
 	private SchemaScript(String platform) {
-		this.location = LOCATION.formatted(platform);
+		// Users refer to this class path location, so it must not follow the package.
+		this.location = "io/dlock/jdbc/schema-%s.sql".formatted(platform);
 	}
 
 	/**

@@ -48,6 +48,7 @@ final class FenceSelection {
 		return tables.isEmpty() ? this.gates : this.gates.stream().filter((gate) -> !covers(tables, gate)).toList();
 	}
 
+	@SuppressWarnings("ReferenceEquality") // Spring binds a pool by identity.
 	private static boolean covers(List<TransactionFence> fences, TransactionFence gate) {
 		return fences.stream().anyMatch((fence) -> fence.dataSource() == gate.dataSource());
 	}

@@ -209,6 +209,7 @@ class LockIdiomTests {
 			}
 		}
 
+		@SuppressWarnings("ReferenceEquality") // Recognizes the constant.
 		private void holding(String key, LockedRunnable<Exception> work) throws Exception {
 			this.heldKeys.add(key);
 			try {

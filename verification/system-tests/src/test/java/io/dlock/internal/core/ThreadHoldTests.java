@@ -21,6 +21,7 @@ import static org.awaitility.Awaitility.await;
 class ThreadHoldTests extends TwoInstancesTestSupport {
 
 	@Test
+	@SuppressWarnings("ReferenceEquality") // Selects the other of two objects.
 	void unlockOfOtherModeThrowsExceptionAndKeepsLock() {
 		for (DistributedLock held : List.of(this.lock, readLock())) {
 			DistributedLock other = (held == this.lock) ? readLock() : this.lock;

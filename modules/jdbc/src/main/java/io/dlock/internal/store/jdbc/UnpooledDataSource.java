@@ -66,6 +66,7 @@ public final class UnpooledDataSource extends DelegatingDataSource implements Re
 	 * data source, this is the pool that it selects for the current thread, if it reveals
 	 * one.
 	 */
+	@SuppressWarnings("ReferenceEquality") // A proxy can equal its target.
 	public static DataSource targetOf(DataSource dataSource) {
 		DataSource pool = DataSourceUnwrapper.unwrap(dataSource, HikariConfigMXBean.class, HikariDataSource.class);
 		if (pool != null) {

@@ -280,7 +280,7 @@ class ConnectionReplacementTests {
 	}
 
 	/** Changes invisibly, as a DNS name, proxy or credentials provider does. */
-	private static class Route extends AbstractDataSource {
+	static class Route extends AbstractDataSource {
 
 		final AtomicInteger logins = new AtomicInteger();
 

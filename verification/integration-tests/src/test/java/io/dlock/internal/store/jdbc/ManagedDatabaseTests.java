@@ -123,6 +123,7 @@ class ManagedDatabaseTests {
 
 	/** The former primary's address accepts connections but never responds. */
 	@Test
+	@SuppressWarnings("ReferenceEquality") // Implements equals().
 	void recoversFromAHangingLoginBehindADriverWrapper() throws IOException, SQLException {
 		AtomicReference<String> target = new AtomicReference<>(server.url());
 		Driver wrapper = (Driver) Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] { Driver.class },

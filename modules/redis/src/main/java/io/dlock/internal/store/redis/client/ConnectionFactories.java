@@ -126,6 +126,7 @@ public final class ConnectionFactories {
 	 * Returns a hint for connection errors if dlock's address differs from the
 	 * application's, or an empty string.
 	 */
+	@SuppressWarnings("ReferenceEquality") // Detects a replaced configuration.
 	public static String addressHint(LettuceConnectionFactory factory, @Nullable RedisConnectionFactory application) {
 		RedisConfiguration configuration = configuration(factory);
 		// Without a dlock address, both factories share one configuration instance. A
