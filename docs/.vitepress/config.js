@@ -22,7 +22,7 @@ export default defineConfig({
     // This extension, which GitHub does not have, would remove text in braces.
     attrs: { disable: true },
     languageAlias: { conf: 'ini' },
-    config: (markdown) => markdown.use(linkToRepository).use(renderDiagrams)
+    config: (markdown) => markdown.use(linkToRepository)
   },
   themeConfig: {
     nav,
@@ -40,12 +40,3 @@ export default defineConfig({
     }
   }
 })
-
-/** Replaces Mermaid code blocks with the theme's MermaidDiagram component. */
-function renderDiagrams(markdown) {
-  const renderCode = markdown.renderer.rules.fence
-  markdown.renderer.rules.fence = (tokens, index, ...rest) => {
-    const { info, content } = tokens[index]
-    return info === 'mermaid' ? `<MermaidDiagram source="${markdown.utils.escapeHtml(content)}" />` : renderCode(tokens, index, ...rest)
-  }
-}
