@@ -24,6 +24,7 @@ import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.transaction.Status;
 import jakarta.transaction.Synchronization;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -37,6 +38,7 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.dao.OptimisticLockingFailureException;
 import org.springframework.dao.PessimisticLockingFailureException;
@@ -60,9 +62,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
-import static org.mockito.AdditionalAnswers.delegatesTo;
 import static org.mockito.BDDMockito.willAnswer;
-import static org.mockito.BDDMockito.willReturn;
 import static org.mockito.Mockito.mock;
 
 /**
@@ -310,10 +310,10 @@ class TransactionOutcomeTests {
 
 			@Override
 			protected EntityManager createEntityManagerForTransaction() {
-				EntityManager entities = mock(SessionImplementor.class,
-						delegatesTo(super.createEntityManagerForTransaction().getDelegate()));
-				willReturn("another provider").given(entities).getDelegate();
-				return entities;
+				ProxyFactory proxy = new ProxyFactory(super.createEntityManagerForTransaction().getDelegate());
+				proxy.addAdvice((MethodInterceptor) (call) -> call.getMethod().getName().equals("getDelegate")
+						? "another provider" : call.proceed());
+				return (EntityManager) proxy.getProxy();
 			}
 
 		};
