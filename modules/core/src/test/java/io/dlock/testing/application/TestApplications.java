@@ -255,8 +255,13 @@ public final class TestApplications implements AfterEachCallback {
 	}
 
 	private Stream<String> settings(String name, List<String> properties) {
-		return Stream.concat(Stream.of("dlock.instance-id=" + name, "dlock.ttl=" + this.ttl.toMillis() + "ms",
-				"dlock.command-timeout=" + this.commandTimeout.toMillis() + "ms"), properties.stream());
+		// Spring would join two values of one property with a comma.
+		Stream<String> defaults = Stream
+			.of("dlock.instance-id=" + name, "dlock.ttl=" + this.ttl.toMillis() + "ms",
+					"dlock.command-timeout=" + this.commandTimeout.toMillis() + "ms")
+			.filter((setting) -> properties.stream()
+				.noneMatch((given) -> given.startsWith(setting.split("=", 2)[0] + "=")));
+		return Stream.concat(defaults, properties.stream());
 	}
 
 	/** Returns the journal entries of the given type from all nodes. */

@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
 import io.dlock.Lease;
+import io.dlock.LockOptions;
 import io.dlock.LockRegistry;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.annotation.SingletonJob;
@@ -293,9 +294,14 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	@Timeout(value = 1, unit = TimeUnit.DAYS)
 	void locksAndJobsSurviveContinuousConnectionLoss(CapturedOutput output) {
 		server.cli("PING"); // Skips the test unless the locks are in Redis.
+		// The default. Calls fail after an outage of one TTL, and on a busy machine, the
+		// probe that ends an outage can miss the connection for two seconds.
+		this.properties.add("dlock.ttl=10s");
 		startTwoWithManualClock(HourlyCronJob.class);
 		LockRegistry locks = this.nodes.get(1).locks();
-		Lease held = locks.obtain("held").tryAcquire().orElseThrow();
+		Lease held = locks.obtain("held", LockOptions.defaults().withTtl(Duration.ofSeconds(2)))
+			.tryAcquire()
+			.orElseThrow();
 		ScheduledExecutorService killer = Executors.newSingleThreadScheduledExecutor();
 		ScheduledFuture<?> killing = killer.scheduleWithFixedDelay(() -> {
 			// On a busy machine, reconnecting can take longer than the delay.

@@ -37,6 +37,9 @@ abstract class MultiInstanceTestSupport {
 
 	final List<TestApplication> nodes = new ArrayList<>();
 
+	/** Further properties of the instances that a test starts. */
+	final List<String> properties = new ArrayList<>();
+
 	@BeforeAll
 	static void startServer() {
 		database = DatabaseServer.isSelected() ? DatabaseServer.start() : null;
@@ -73,6 +76,7 @@ abstract class MultiInstanceTestSupport {
 				(database != null) ? database.properties() : TestApplications.storeProperties(server.port()));
 		settings.addAll(List.of("clock-ahead=" + clockSkew.toMillis() + "ms",
 				"spring.lifecycle.timeout-per-shutdown-phase=1s"));
+		settings.addAll(this.properties);
 		TestApplication node = this.applications.start("node" + this.nodes.size(), settings,
 				ObjectUtils.addObjectToArray(components, TestScheduling.class));
 		this.nodes.add(node);
