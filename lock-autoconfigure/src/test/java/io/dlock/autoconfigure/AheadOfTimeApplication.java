@@ -10,13 +10,12 @@ import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.context.CurrentLock;
 import io.dlock.event.LockAcquiredEvent;
-import io.dlock.testing.BootAutoConfiguration;
-import io.dlock.testing.ImportBootAutoConfiguration;
 import io.dlock.testing.application.TestApplication;
 
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.autoconfigure.ssl.SslAutoConfiguration;
 import org.springframework.boot.autoconfigure.task.TaskSchedulingAutoConfiguration;
+import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
 import org.springframework.boot.jdbc.DataSourceBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
@@ -33,8 +32,7 @@ import org.springframework.scheduling.annotation.Scheduled;
 @Configuration(proxyBeanMethods = false)
 @EnableScheduling
 @ImportAutoConfiguration({ DlockAutoConfiguration.class, SslAutoConfiguration.class,
-		TaskSchedulingAutoConfiguration.class })
-@ImportBootAutoConfiguration(BootAutoConfiguration.REDIS)
+		TaskSchedulingAutoConfiguration.class, DataRedisAutoConfiguration.class })
 @Import({ AheadOfTimeApplication.Listener.class, AheadOfTimeApplication.ScheduledJob.class,
 		AheadOfTimeApplication.OrderJob.class })
 public class AheadOfTimeApplication {

@@ -45,7 +45,7 @@ import static org.mockito.Mockito.withSettings;
  */
 @Tag("slow")
 @ExtendWith(OutputCaptureExtension.class)
-@Tag("boot3")
+@Tag("oldest")
 class CredentialRotationTests {
 
 	@RegisterExtension

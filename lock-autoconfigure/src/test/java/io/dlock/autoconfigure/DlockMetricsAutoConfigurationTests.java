@@ -20,7 +20,6 @@ import io.dlock.internal.actuate.LockMetrics;
 import io.dlock.internal.job.operations.JobPoller;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.internal.worker.WorkerSupervisor;
-import io.dlock.testing.BootAutoConfiguration;
 import io.dlock.testing.ProjectFiles;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -40,6 +39,9 @@ import reactor.core.publisher.Mono;
 import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.context.LifecycleProperties;
+import org.springframework.boot.micrometer.metrics.autoconfigure.CompositeMeterRegistryAutoConfiguration;
+import org.springframework.boot.micrometer.metrics.autoconfigure.MetricsAutoConfiguration;
+import org.springframework.boot.micrometer.metrics.autoconfigure.export.simple.SimpleMetricsExportAutoConfiguration;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Bean;
@@ -61,9 +63,8 @@ class DlockMetricsAutoConfigurationTests {
 		.withPropertyValues("dlock.store=memory");
 
 	private final ApplicationContextRunner metricsContextRunner = this.contextRunner
-		.withConfiguration(AutoConfigurations.of(BootAutoConfiguration.METRICS.type(),
-				BootAutoConfiguration.SIMPLE_METRICS_EXPORT.type(),
-				BootAutoConfiguration.COMPOSITE_METER_REGISTRY.type()));
+		.withConfiguration(AutoConfigurations.of(MetricsAutoConfiguration.class,
+				SimpleMetricsExportAutoConfiguration.class, CompositeMeterRegistryAutoConfiguration.class));
 
 	@Test
 	void storeAvailableGaugeReportsOutage() {

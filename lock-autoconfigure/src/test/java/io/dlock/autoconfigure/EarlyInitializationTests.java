@@ -8,7 +8,6 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.autoconfigure.EarlyInitializationApplication.UntypedFactory;
 import io.dlock.internal.job.definition.JobCatalog;
-import io.dlock.testing.BootAutoConfiguration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -17,7 +16,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceTransactionManagerAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.transaction.autoconfigure.TransactionAutoConfiguration;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
@@ -54,7 +56,7 @@ class EarlyInitializationTests {
 	}
 
 	@Tag("slow")
-	@Tag("boot3")
+	@Tag("oldest")
 	@ParameterizedTest
 	@ValueSource(strings = { "redis", "jdbc", "memory" })
 	void applicationBeanIsNotCreatedEarlyAfterAheadOfTimeProcessing(String store, @TempDir Path folder)
@@ -68,9 +70,8 @@ class EarlyInitializationTests {
 	@Test
 	void dependencyOfUnorderedPostProcessorKeepsItsAnnotations() {
 		new ApplicationContextRunner()
-			.withConfiguration(
-					AutoConfigurations.of(DlockAutoConfiguration.class, BootAutoConfiguration.DATA_SOURCE.type(),
-							BootAutoConfiguration.TRANSACTION_MANAGER.type(), BootAutoConfiguration.TRANSACTION.type()))
+			.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class, DataSourceAutoConfiguration.class,
+					DataSourceTransactionManagerAutoConfiguration.class, TransactionAutoConfiguration.class))
 			.withPropertyValues("dlock.store=memory")
 			.withUserConfiguration(Sessions.class, FilterFactory.class)
 			.run((context) -> {

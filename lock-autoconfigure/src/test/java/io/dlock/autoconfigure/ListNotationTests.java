@@ -6,13 +6,13 @@ import java.util.ArrayList;
 import java.util.List;
 
 import com.jayway.jsonpath.JsonPath;
-import io.dlock.testing.BootAutoConfiguration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.core.io.Resource;
 import org.springframework.core.io.support.PathMatchingResourcePatternResolver;
@@ -113,7 +113,7 @@ class ListNotationTests {
 
 	private ApplicationContextRunner withLettuce(String property) {
 		ApplicationContextRunner runner = this.redis
-			.withConfiguration(AutoConfigurations.of(BootAutoConfiguration.REDIS.type()));
+			.withConfiguration(AutoConfigurations.of(DataRedisAutoConfiguration.class));
 		return property.contains("sentinel") ? runner.withPropertyValues(property.replace("nodes", "master=main"))
 				: runner;
 	}

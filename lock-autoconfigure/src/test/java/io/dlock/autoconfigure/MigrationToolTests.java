@@ -5,7 +5,6 @@ import java.util.List;
 import javax.sql.DataSource;
 
 import io.dlock.LockRegistry;
-import io.dlock.testing.BootAutoConfiguration;
 import org.flywaydb.core.api.migration.BaseJavaMigration;
 import org.flywaydb.core.api.migration.Context;
 import org.jspecify.annotations.Nullable;
@@ -13,6 +12,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.flyway.autoconfigure.FlywayAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration;
+import org.springframework.boot.liquibase.autoconfigure.LiquibaseAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.ApplicationContext;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -24,26 +26,25 @@ import static org.assertj.core.api.Assertions.assertThat;
  * requests a lock before they have run.
  */
 @Tag("slow")
-@Tag("boot3")
+@Tag("oldest")
 class MigrationToolTests {
 
 	private final ApplicationContextRunner runner = new ApplicationContextRunner()
-		.withConfiguration(
-				AutoConfigurations.of(BootAutoConfiguration.DATA_SOURCE.type(), DlockAutoConfiguration.class))
+		.withConfiguration(AutoConfigurations.of(DataSourceAutoConfiguration.class, DlockAutoConfiguration.class))
 		.withPropertyValues("dlock.store=jdbc", "dlock.command-timeout=10s")
 		.withBean(EarlyLock.class);
 
 	/** Flyway rejects a schema that has tables but no history. */
 	@Test
 	void tablesAreCreatedAfterFlyway() {
-		this.runner.withConfiguration(AutoConfigurations.of(BootAutoConfiguration.FLYWAY.type()))
+		this.runner.withConfiguration(AutoConfigurations.of(FlywayAutoConfiguration.class))
 			.withBean(V1__Empty.class)
 			.run((context) -> assertThat(tables(context)).contains("flyway_schema_history", "DLOCK_LOCKS"));
 	}
 
 	@Test
 	void lockInMigrationFailsStartup() {
-		this.runner.withConfiguration(AutoConfigurations.of(BootAutoConfiguration.FLYWAY.type()))
+		this.runner.withConfiguration(AutoConfigurations.of(FlywayAutoConfiguration.class))
 			.withBean(V1__Lock.class)
 			.run((context) -> assertThat(context).getFailure()
 				.rootCause()
@@ -53,7 +54,7 @@ class MigrationToolTests {
 	/** The change log has a precondition that dlock's tables do not exist. */
 	@Test
 	void tablesAreCreatedAfterLiquibase() {
-		this.runner.withConfiguration(AutoConfigurations.of(BootAutoConfiguration.LIQUIBASE.type()))
+		this.runner.withConfiguration(AutoConfigurations.of(LiquibaseAutoConfiguration.class))
 			.withPropertyValues("spring.liquibase.change-log=classpath:io/dlock/autoconfigure/changelog.sql",
 					"spring.liquibase.analytics-enabled=false")
 			.run((context) -> assertThat(tables(context)).contains("ORDERS", "DLOCK_LOCKS"));

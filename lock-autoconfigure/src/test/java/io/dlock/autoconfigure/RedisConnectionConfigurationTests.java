@@ -12,7 +12,6 @@ import io.dlock.LockStoreUnavailableException;
 import io.dlock.internal.diagnostics.RedisAddressBeans;
 import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.jdbc.JdbcLockStore;
-import io.dlock.testing.BootAutoConfiguration;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.ClientOptions.DisconnectedBehavior;
 import io.lettuce.core.RedisCredentials;
@@ -38,6 +37,8 @@ import org.springframework.beans.factory.config.BeanDefinitionCustomizer;
 import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.ssl.SslAutoConfiguration;
+import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
+import org.springframework.boot.data.redis.autoconfigure.DataRedisConnectionDetails;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
@@ -60,7 +61,6 @@ import org.springframework.data.redis.connection.lettuce.RedisCredentialsProvide
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.data.repository.CrudRepository;
 import org.springframework.test.util.ReflectionTestUtils;
-import org.springframework.util.ClassUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -81,7 +81,7 @@ class RedisConnectionConfigurationTests {
 		.withPropertyValues("dlock.store=redis");
 
 	private final ApplicationContextRunner withApplicationRedis = this.contexts
-		.withConfiguration(AutoConfigurations.of(BootAutoConfiguration.REDIS.type()));
+		.withConfiguration(AutoConfigurations.of(DataRedisAutoConfiguration.class));
 
 	// Address selection
 
@@ -291,9 +291,8 @@ class RedisConnectionConfigurationTests {
 	/** Spring Boot prefers each of these beans to the properties. */
 	@Test
 	void otherClientWithAddressFromBeanFailsStartup() {
-		Class<?> details = ClassUtils.resolveClassName(
-				BootAutoConfiguration.REDIS.type().getName().replace("AutoConfiguration", "ConnectionDetails"), null);
-		for (Object address : List.of(mock(details), new RedisStandaloneConfiguration("127.0.0.1", 3))) {
+		for (Object address : List.of(mock(DataRedisConnectionDetails.class),
+				new RedisStandaloneConfiguration("127.0.0.1", 3))) {
 			ApplicationContextRunner runner = withOtherClient()
 				.withInitializer((context) -> context.getBeanFactory().registerSingleton("container", address));
 			runner.run((context) -> DlockPropertiesTests.assertFailure(context, "'container'", "Set dlock.host"));

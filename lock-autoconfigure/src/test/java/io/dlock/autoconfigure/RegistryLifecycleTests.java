@@ -44,7 +44,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests for {@link RegistryLifecycle} in complete applications, using the in-memory
  * store.
  */
-@Tag("boot3")
+@Tag("oldest")
 class RegistryLifecycleTests {
 
 	@RegisterExtension

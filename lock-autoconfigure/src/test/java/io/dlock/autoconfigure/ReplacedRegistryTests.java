@@ -21,7 +21,6 @@ import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.reactive.ReactiveLocks;
-import io.dlock.testing.ReportedHealth;
 import io.dlock.testing.application.TestApplication;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
@@ -36,6 +35,7 @@ import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.actuate.autoconfigure.endpoint.EndpointAutoConfiguration;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.boot.jdbc.DataSourceBuilder;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.context.ApplicationContext;
@@ -123,7 +123,8 @@ class ReplacedRegistryTests {
 			assertThat(engine.leases()).extracting(LeaseDescription::key).containsExactlyInAnyOrder("leader", "worker");
 			assertThat(context.getBean(DlockEndpoint.class).instance().heldLocks()).hasSize(2);
 		});
-		assertThat(ReportedHealth.of(context).status()).isEqualTo("UP");
+		assertThat(context.getBean("dlockHealthIndicator", HealthIndicator.class).health().getStatus().getCode())
+			.isEqualTo("UP");
 	}
 
 	@SpringBootTest(classes = Application.class,
@@ -194,8 +195,7 @@ class ReplacedRegistryTests {
 
 	@Configuration(proxyBeanMethods = false)
 	@ImportAutoConfiguration({ DlockAutoConfiguration.class, DlockHealthAutoConfiguration.class,
-			DlockBoot3HealthAutoConfiguration.class, DlockEndpointAutoConfiguration.class,
-			EndpointAutoConfiguration.class })
+			DlockEndpointAutoConfiguration.class, EndpointAutoConfiguration.class })
 	@Import(Work.class)
 	static class Application {
 

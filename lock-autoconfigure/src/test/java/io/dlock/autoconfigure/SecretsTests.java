@@ -12,7 +12,6 @@ import io.dlock.LockRegistry;
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.event.EventRecorder;
 import io.dlock.internal.store.LockStore;
-import io.dlock.testing.BootAutoConfiguration;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.application.TestApplication;
 import io.dlock.testing.application.TestApplications;
@@ -34,6 +33,7 @@ import org.springframework.boot.actuate.context.properties.ConfigurationProperti
 import org.springframework.boot.actuate.context.properties.ConfigurationPropertiesReportEndpoint.ContextConfigurationPropertiesDescriptor;
 import org.springframework.boot.actuate.env.EnvironmentEndpoint;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
 import org.springframework.boot.logging.LogLevel;
 import org.springframework.boot.logging.LoggingSystem;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -48,7 +48,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
  * Tests that no log message, event, exception or description contains a password.
  */
 @ExtendWith(OutputCaptureExtension.class)
-@Tag("boot3")
+@Tag("oldest")
 class SecretsTests {
 
 	private static final String SECRET = "Xq7s3cr3tZ";
@@ -118,7 +118,7 @@ class SecretsTests {
 	void applicationPasswordIsNotExposed(CapturedOutput output) {
 		RedisServer redis = redis("--requirepass", "another");
 		new ApplicationContextRunner()
-			.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class, BootAutoConfiguration.REDIS.type()))
+			.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class, DataRedisAutoConfiguration.class))
 			.withPropertyValues("dlock.store=redis", "spring.data.redis.url=redis://:" + SECRET + "@" + redis.address())
 			.run((context) -> {
 				Throwable failure = catchThrowable(

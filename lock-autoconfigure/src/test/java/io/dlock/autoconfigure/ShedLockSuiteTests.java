@@ -26,7 +26,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Runs ShedLock's published test suite against dlock's {@link LockProvider}.
  */
 @Tag("slow")
-@Tag("boot3")
+@Tag("oldest")
 class ShedLockSuiteTests extends AbstractLockProviderIntegrationTest {
 
 	private final RedisServer server = RedisServer.start();

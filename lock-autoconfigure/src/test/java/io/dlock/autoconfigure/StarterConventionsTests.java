@@ -15,10 +15,8 @@ import io.dlock.event.EventRecorder;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.internal.actuate.LockMetrics;
-import io.dlock.internal.diagnostics.PropertyNameValidator;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.internal.worker.WorkerSupervisor;
-import io.dlock.testing.ReportedHealth;
 import io.dlock.testing.application.TestApplication;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -27,20 +25,15 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.mockito.MockedStatic;
 
 import org.springframework.beans.factory.ObjectProvider;
-import org.springframework.beans.factory.support.DefaultListableBeanFactory;
-import org.springframework.beans.factory.support.RootBeanDefinition;
-import org.springframework.boot.SpringBootVersion;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
-import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
+import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.boot.jdbc.DataSourceBuilder;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
-import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -48,10 +41,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.context.event.EventListener;
-import org.springframework.core.env.StandardEnvironment;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
-import org.springframework.data.redis.core.StringRedisTemplate;
-import org.springframework.mock.env.MockEnvironment;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
@@ -60,9 +50,7 @@ import org.springframework.scheduling.config.ScheduledTaskRegistrar;
 import org.springframework.stereotype.Component;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.mockito.Mockito.mock;
-import static org.mockito.Mockito.mockStatic;
 
 /**
  * Tests that configuration mistakes are reported and that dlock stays out of the way
@@ -107,17 +95,9 @@ class StarterConventionsTests {
 			.run((context) -> DlockPropertiesTests.assertFailure(context, "'dlock.wait-for'"));
 	}
 
-	/**
-	 * Tests the validator alone, because Spring Boot 3's binder rejects an empty section.
-	 */
 	@Test
 	void emptySectionIsNotUnknown() {
-		MockEnvironment environment = new MockEnvironment().withProperty("dlock.sentinel", "");
-		ConfigurationPropertySources.attach(environment);
-		DefaultListableBeanFactory beanFactory = new DefaultListableBeanFactory();
-		beanFactory.registerSingleton(ConfigurableApplicationContext.ENVIRONMENT_BEAN_NAME, environment);
-		PropertyNameValidator validator = new PropertyNameValidator(DlockProperties.class);
-		assertThatNoException().isThrownBy(() -> validator.postProcessBeanFactory(beanFactory));
+		this.runner.withPropertyValues("dlock.sentinel=").run((context) -> assertThat(context).hasNotFailed());
 	}
 
 	@Test
@@ -272,73 +252,12 @@ class StarterConventionsTests {
 				assertThat(context.getBean(DlockEndpoint.class).instance().heldLocks()).hasSize(1);
 			});
 			context.getBean(InMemoryLocks.class).setAvailable(false);
-			assertThat(ReportedHealth.of(context).status()).isEqualTo("DOWN");
+			assertThat(context.getBean("dlockHealthIndicator", HealthIndicator.class).health().getStatus().getCode())
+				.isEqualTo("DOWN");
 			MeterRegistry meters = new SimpleMeterRegistry();
 			context.getBean(LockMetrics.class).bindTo(meters);
 			assertThat(meters.get("dlock.store.available").gauge().value()).isZero();
 		}
-	}
-
-	@Test
-	void boot3RedisAutoConfigurationIsKeptOnlyIfApplicationUsesRedis(CapturedOutput output) {
-		assertThat(keepsBoot3Redis(Job.class, "dlock.host=locks")).isFalse();
-		assertThat(keepsBoot3Redis(Job.class, "dlock.store=memory")).isFalse();
-		assertThat(keepsBoot3Redis(Job.class, "dlock.enabled=false")).isFalse();
-		assertThat(keepsBoot3Redis(Job.class)).isTrue();
-		assertThat(keepsBoot3Redis(Job.class, "dlock.host=locks", "spring.data.redis.host=cache")).isTrue();
-		assertThat(keepsBoot3Redis(Job.class, "dlock.host=locks", "spring.cache.type=redis")).isTrue();
-		assertThat(keepsBoot3Redis(TemplateUser.class, "dlock.host=locks")).isTrue();
-		assertThat(output).contains("Skipped Spring Boot's Redis auto-configuration").doesNotContain("stays enabled");
-	}
-
-	/** The application's own placeholder configurer runs after the filter. */
-	@Test
-	void boot3RedisDecisionToleratesUnresolvedPlaceholders() {
-		assertThat(keepsBoot3Redis(Job.class, "dlock.port=${redis.port}")).isFalse();
-		assertThat(keepsBoot3Redis(Job.class, "dlock.sentinel.nodes[0]=${sentinel}", "dlock.ttl=${ttl}")).isFalse();
-		assertThat(keepsBoot3Redis(Job.class, "dlock.host=locks", "spring.cache.type=${cache}")).isFalse();
-		assertThat(keepsBoot3Redis(Job.class, "dlock.host=", "dlock.ttl=${ttl}")).isTrue();
-		// The name of an environment variable such as DLOCK_HOST_1.
-		assertThat(keepsBoot3Redis(Job.class, "dlock.host[1]=a", "dlock.cluster.nodes=a:1")).isFalse();
-	}
-
-	@Test
-	void boot3RedisDecisionIsLoggedOnce(CapturedOutput output) {
-		Boot3RedisImportFilter filter = boot3Filter(Job.class, "dlock.host=locks");
-		assertThat(keepsRedis(filter)).isFalse();
-		assertThat(keepsRedis(filter)).isFalse();
-		assertThat(output).containsOnlyOnce("Skipped Spring Boot's Redis auto-configuration");
-	}
-
-	@ParameterizedTest
-	@ValueSource(strings = { "2.7.18", "3.0.0", "3.3.13" })
-	void startupOnOldSpringBootNamesSupportedVersions(String version) {
-		try (MockedStatic<SpringBootVersion> boot = mockStatic(SpringBootVersion.class)) {
-			boot.when(SpringBootVersion::getVersion).thenReturn(version);
-			new ApplicationContextRunner().withUserConfiguration(AllAutoConfigurations.class)
-				.withPropertyValues("dlock.store=memory")
-				.run((context) -> assertThat(context).getFailure().hasMessageContainingAll("3.5 or 4", version));
-		}
-	}
-
-	private boolean keepsBoot3Redis(Class<?> beanType, String... properties) {
-		return keepsRedis(boot3Filter(beanType, properties));
-	}
-
-	private Boot3RedisImportFilter boot3Filter(Class<?> beanType, String... properties) {
-		StandardEnvironment environment = new StandardEnvironment();
-		TestPropertyValues.of(properties).applyTo(environment);
-		DefaultListableBeanFactory beanFactory = new DefaultListableBeanFactory();
-		beanFactory.registerBeanDefinition("bean", new RootBeanDefinition(beanType));
-		Boot3RedisImportFilter filter = new Boot3RedisImportFilter();
-		filter.setEnvironment(environment);
-		filter.setBeanFactory(beanFactory);
-		return filter;
-	}
-
-	private static boolean keepsRedis(Boot3RedisImportFilter filter) {
-		return filter.match(new String[] { "org.springframework.boot.autoconfigure.data.redis.RedisAutoConfiguration" },
-				mock())[0];
 	}
 
 	private static void run(List<Class<?>> sources, String... properties) {
@@ -352,8 +271,8 @@ class StarterConventionsTests {
 
 	@Configuration(proxyBeanMethods = false)
 	@ImportAutoConfiguration({ DlockAutoConfiguration.class, DlockEndpointAutoConfiguration.class,
-			DlockHealthAutoConfiguration.class, DlockBoot3HealthAutoConfiguration.class,
-			DlockMetricsAutoConfiguration.class, DlockShedLockAutoConfiguration.class })
+			DlockHealthAutoConfiguration.class, DlockMetricsAutoConfiguration.class,
+			DlockShedLockAutoConfiguration.class })
 	static class AllAutoConfigurations {
 
 		@Bean
@@ -416,9 +335,6 @@ class StarterConventionsTests {
 	}
 
 	record RegistryUser(ObjectProvider<LockRegistry> locks) {
-	}
-
-	record TemplateUser(StringRedisTemplate template) {
 	}
 
 	@EnableScheduling

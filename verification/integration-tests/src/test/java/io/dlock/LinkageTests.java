@@ -23,11 +23,11 @@ import org.springframework.core.io.support.PathMatchingResourcePatternResolver;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests that the methods and fields which dlock uses exist. This matters on Spring Boot
- * 3.5, which runs the classes that were compiled against the libraries of Spring Boot 4.
+ * Tests that the methods and fields which dlock uses exist. This matters on the oldest
+ * Spring Boot, which runs the classes that were compiled against the latest libraries.
  */
 @Tag("slow")
-@Tag("boot3")
+@Tag("oldest")
 class LinkageTests {
 
 	private final Map<String, ClassFile> classes = new HashMap<>();
@@ -47,8 +47,7 @@ class LinkageTests {
 			}
 		}
 		// dlock checks that these are available before it uses them.
-		missing.removeIf(
-				(member) -> member.matches(".*(/boot/health/|MaintNotificationsConfig|HikariCredentialsProvider).*"));
+		missing.removeIf((member) -> member.contains("MaintNotificationsConfig"));
 		assertThat(references).anyMatch((member) -> member.owner().startsWith("com/zaxxer/"));
 		assertThat(missing).isEmpty();
 	}

@@ -42,8 +42,8 @@ class RuntimeHintsCoverageTests {
 	private static final List<String> MODULES = List.of("modules/core", "modules/redis", "modules/transaction",
 			"modules/jdbc", "modules/aop", "modules/jobs", "modules/actuator", "lock-autoconfigure");
 
-	/** Classes that run only while an image is built, or only on Spring Boot 3. */
-	private static final Pattern NOT_IN_IMAGE = Pattern.compile(".*(AotProcessor|RuntimeHints|Boot3|StoreSelector).*");
+	/** Classes that run only while an image is built. */
+	private static final Pattern NOT_IN_IMAGE = Pattern.compile(".*(AotProcessor|RuntimeHints|StoreSelector).*");
 
 	private static final Pattern CLASS_NAME = Pattern.compile("([a-z]\\w*\\.){2,}[A-Z][\\w$]*");
 

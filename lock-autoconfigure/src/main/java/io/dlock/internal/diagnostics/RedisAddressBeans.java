@@ -29,7 +29,7 @@ public record RedisAddressBeans(ConfigurableListableBeanFactory beanFactory) {
 		return (configurations.length > 0) ? configurations[0] : null;
 	}
 
-	/** Compares names, because the types are optional and differ in Boot 3 and 4. */
+	/** Compares names, because the types are optional. */
 	private static boolean isCustomRedisDetails(Object details) {
 		boolean fromProperties = AopProxyUtils.ultimateTargetClass(details)
 			.getName()

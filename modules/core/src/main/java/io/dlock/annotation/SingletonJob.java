@@ -98,8 +98,6 @@ import org.springframework.core.annotation.AliasFor;
  * manual execution fails if no scheduler thread is available within five seconds.
  * <li>Reactive jobs in several beans of one class are discovered only when they first
  * fire, so their missed executions are not detected.
- * <li>On Spring Boot 3.5, each Spring Cloud refresh registers the schedules of a proxied
- * {@code @ConfigurationProperties} bean again, so declare jobs in another bean.
  * </ul>
  *
  * @since 0.1.0

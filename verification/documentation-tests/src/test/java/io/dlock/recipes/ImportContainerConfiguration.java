@@ -15,12 +15,8 @@ class ImportContainerConfiguration {
 
 	@Bean
 	RedisMessageListenerContainer importContainer(RedisConnectionFactory factory, MessageListener importer) {
-		RedisMessageListenerContainer container = new RedisMessageListenerContainer() {
-			@Override
-			public boolean isAutoStartup() {
-				return false; // On Spring Boot 4, call setAutoStartup(false) instead.
-			}
-		};
+		RedisMessageListenerContainer container = new RedisMessageListenerContainer();
+		container.setAutoStartup(false);
 		container.setConnectionFactory(factory);
 		container.addMessageListener(importer, new ChannelTopic("imports"));
 		return container;

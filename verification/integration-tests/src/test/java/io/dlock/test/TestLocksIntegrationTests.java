@@ -6,8 +6,6 @@ import io.dlock.DistributedLock;
 import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
-import io.dlock.testing.BootAutoConfiguration;
-import io.dlock.testing.ImportBootAutoConfiguration;
 import io.dlock.testing.ThreadPerTask;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
@@ -15,6 +13,8 @@ import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceTransactionManagerAutoConfiguration;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Configuration;
@@ -90,8 +90,8 @@ class TestLocksIntegrationTests {
 	}
 
 	@Configuration(proxyBeanMethods = false)
-	@ImportAutoConfiguration(DlockAutoConfiguration.class)
-	@ImportBootAutoConfiguration({ BootAutoConfiguration.DATA_SOURCE, BootAutoConfiguration.TRANSACTION_MANAGER })
+	@ImportAutoConfiguration({ DlockAutoConfiguration.class, DataSourceAutoConfiguration.class,
+			DataSourceTransactionManagerAutoConfiguration.class })
 	static class Application {
 
 	}

@@ -45,7 +45,7 @@ import static org.awaitility.Awaitility.await;
  * To make them hang, the hosts file of the process is a named pipe without a writer.
  */
 @Tag("slow")
-@Tag("boot3")
+@Tag("oldest")
 @DisabledOnOs(value = OS.WINDOWS, disabledReason = "Requires mkfifo")
 class HangingLookupTests {
 

@@ -5,14 +5,15 @@ import java.time.Duration;
 import io.dlock.faults.RecordedWork.Kind;
 import io.dlock.faults.RecordedWork.State;
 import io.dlock.faults.RecordedWork.Work;
-import io.dlock.testing.BootAutoConfiguration;
-import io.dlock.testing.ImportBootAutoConfiguration;
 import io.dlock.testing.PrivateNetwork;
 import io.dlock.testing.PrivateNetwork.Scenario;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.Timing;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+
+import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
+import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -35,7 +36,7 @@ class PartitionTests {
 
 	@Test
 	@Tag("valkey")
-	@Tag("boot3")
+	@Tag("oldest")
 	void workDoesNotOverlapWithRedisDefaultsAndSpringDataAddress() throws Exception {
 		PrivateNetwork.run(RedisDefaults.class);
 	}
@@ -233,7 +234,7 @@ class PartitionTests {
 
 	}
 
-	@ImportBootAutoConfiguration(BootAutoConfiguration.REDIS)
+	@ImportAutoConfiguration(DataRedisAutoConfiguration.class)
 	static class ApplicationRedis {
 
 	}

@@ -5,12 +5,14 @@ import java.util.concurrent.locks.LockSupport;
 
 import io.dlock.LockException;
 import io.dlock.history.HistoryEntry;
-import io.dlock.testing.BootAutoConfiguration;
 import io.dlock.testing.DatabaseServer;
-import io.dlock.testing.ImportBootAutoConfiguration;
 import io.dlock.testing.SchemaScripts;
 import io.dlock.testing.application.TestApplication;
 
+import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceTransactionManagerAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.JdbcTemplateAutoConfiguration;
+import org.springframework.boot.transaction.autoconfigure.TransactionAutoConfiguration;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -24,8 +26,8 @@ import static org.assertj.core.api.Assertions.assertThat;
  * the balance, so an update is lost if two holders commit.
  */
 @Configuration(proxyBeanMethods = false)
-@ImportBootAutoConfiguration({ BootAutoConfiguration.TRANSACTION_MANAGER, BootAutoConfiguration.JDBC_TEMPLATE,
-		BootAutoConfiguration.TRANSACTION })
+@ImportAutoConfiguration({ DataSourceTransactionManagerAutoConfiguration.class, JdbcTemplateAutoConfiguration.class,
+		TransactionAutoConfiguration.class })
 class Payments {
 
 	private static final Duration WORK = Duration.ofMillis(20);

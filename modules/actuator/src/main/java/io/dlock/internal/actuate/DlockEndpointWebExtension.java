@@ -6,6 +6,7 @@ import java.util.function.Supplier;
 
 import io.dlock.LockException;
 import io.dlock.internal.actuate.DlockEndpoint.ErrorDescriptor;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.boot.actuate.endpoint.OperationResponseBody;
 import org.springframework.boot.actuate.endpoint.SecurityContext;
@@ -14,7 +15,6 @@ import org.springframework.boot.actuate.endpoint.annotation.ReadOperation;
 import org.springframework.boot.actuate.endpoint.annotation.Selector;
 import org.springframework.boot.actuate.endpoint.annotation.WriteOperation;
 import org.springframework.boot.actuate.endpoint.web.WebEndpointResponse;
-import org.springframework.lang.Nullable;
 import org.springframework.util.Assert;
 
 /**
@@ -27,8 +27,6 @@ import org.springframework.util.Assert;
  * {@code key} or {@code name} parameter. The parameter is required for values that
  * servers and firewalls reject in a path, such as those with a slash or a semicolon.
  */
-// Spring Boot 3 does not recognize JSpecify's @Nullable on optional parameters.
-@SuppressWarnings("deprecation")
 public abstract class DlockEndpointWebExtension {
 
 	private static final String LOCKS = "locks";

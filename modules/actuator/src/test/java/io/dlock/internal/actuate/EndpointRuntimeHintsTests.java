@@ -2,10 +2,10 @@ package io.dlock.internal.actuate;
 
 import java.lang.reflect.RecordComponent;
 
-import io.dlock.testing.BootCompatibility;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.aot.hint.RuntimeHints;
+import org.springframework.aot.hint.predicate.RuntimeHintsPredicates;
 import org.springframework.context.annotation.ClassPathScanningCandidateComponentProvider;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -22,9 +22,8 @@ class EndpointRuntimeHintsTests {
 		assertThat(scanner.findCandidateComponents(getClass().getPackageName())).isNotEmpty()
 			.allSatisfy((descriptor) -> {
 				for (RecordComponent component : Class.forName(descriptor.getBeanClassName()).getRecordComponents()) {
-					assertThat(BootCompatibility.hintForMethodInvocation(component.getDeclaringRecord(),
-							component.getName()))
-						.accepts(hints);
+					assertThat(RuntimeHintsPredicates.reflection()
+						.onMethodInvocation(component.getDeclaringRecord(), component.getName())).accepts(hints);
 				}
 			});
 	}

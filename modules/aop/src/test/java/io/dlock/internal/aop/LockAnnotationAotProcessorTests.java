@@ -7,7 +7,6 @@ import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.annotation.WithLock;
 import io.dlock.annotation.WithPermit;
-import io.dlock.testing.BootCompatibility;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.aot.generate.GenerationContext;
@@ -44,7 +43,7 @@ class LockAnnotationAotProcessorTests {
 	@Test
 	void onlyPropertiesInKeyAreRegistered() {
 		assertInvocable(Order.class, "id");
-		assertThat(BootCompatibility.hintForMethodInvocation(Order.class, "total")).rejects(this.hints);
+		assertThat(RuntimeHintsPredicates.reflection().onMethodInvocation(Order.class, "total")).rejects(this.hints);
 	}
 
 	@Test
@@ -55,7 +54,7 @@ class LockAnnotationAotProcessorTests {
 
 	@Test
 	void placeholderIsResolved() {
-		assertThat(BootCompatibility.hintForFieldAccess(Tenant.class, "code")).accepts(this.hints);
+		assertThat(RuntimeHintsPredicates.reflection().onFieldAccess(Tenant.class, "code")).accepts(this.hints);
 	}
 
 	@Test
@@ -109,7 +108,7 @@ class LockAnnotationAotProcessorTests {
 	}
 
 	private void assertInvocable(Class<?> type, String method) {
-		assertThat(BootCompatibility.hintForMethodInvocation(type, method)).accepts(this.hints);
+		assertThat(RuntimeHintsPredicates.reflection().onMethodInvocation(type, method)).accepts(this.hints);
 	}
 
 	static class Base<T> {

@@ -70,7 +70,7 @@ public final class TestApplicationProcess implements AutoCloseable {
 		this.journal = journal;
 		List<String> command = new ArrayList<>(host.commandPrefix());
 		command.addAll(List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-Xmx128m",
-				"-XX:+ExitOnOutOfMemoryError", "-XX:+IgnoreUnrecognizedVMOptions", "--enable-native-access=ALL-UNNAMED",
+				"-XX:+ExitOnOutOfMemoryError", "--enable-native-access=ALL-UNNAMED",
 				"--sun-misc-unsafe-memory-access=allow"));
 		command.addAll(QUICK_START);
 		Locale locale = Locale.getDefault();

@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 
 import org.hibernate.JDBCException;
@@ -77,7 +78,6 @@ record RowQuery(SessionImplementor session, EntityEntry entry, Purpose purpose) 
 		}
 	}
 
-	@SuppressWarnings({ "deprecation", "removal" }) // Hibernate 6 lacks the replacement.
 	private Object @Nullable [] select(Connection connection, List<String> paths, String suffix) {
 		Map<String, Object> parameters = new HashMap<>();
 		String hql = "select 0%s from %s e where %s".formatted(
@@ -88,7 +88,7 @@ record RowQuery(SessionImplementor session, EntityEntry entry, Purpose purpose) 
 			.withStatelessOptions()
 			.connection(connection)
 			.tenantIdentifier(this.session.getTenantIdentifierValue())
-			.statementInspector((StatementInspector) (sql) -> Objects
+			.statementInspector((UnaryOperator<String>) (sql) -> Objects
 				.requireNonNullElse((inspector != null) ? inspector.inspect(sql + suffix) : null, sql + suffix))
 			.openStatelessSession()) {
 			// Hibernate's own filter for the tenant begins with an underscore.

@@ -112,9 +112,8 @@ final class SessionEvents implements SessionEventListener {
 	 * Hibernate fires the same event before a query and before a bulk update. However, it
 	 * announces only the former, and schedules a cleanup of its caches for the latter.
 	 */
-	@SuppressWarnings({ "deprecation", "removal" }) // Hibernate 6 lacks the replacement.
 	private void beforeStatement(AutoFlushEvent event) {
-		boolean query = this.queryAnnounced || !this.session.getActionQueue().hasAfterTransactionActions();
+		boolean query = this.queryAnnounced || !event.getSession().getActionQueue().hasAfterTransactionActions();
 		this.queryAnnounced = false;
 		if (query) {
 			this.guard.onQuery(event.getQuerySpaces());

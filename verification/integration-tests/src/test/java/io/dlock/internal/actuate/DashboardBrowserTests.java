@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -22,9 +21,6 @@ import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.history.HistoryEntry.EventType;
 import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.testing.Timing;
-import jakarta.servlet.http.HttpServletRequest;
-import jakarta.servlet.http.HttpServletResponse;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -39,11 +35,8 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.security.config.Customizer;
 import org.springframework.security.config.annotation.web.builders.HttpSecurity;
+import org.springframework.security.config.annotation.web.configurers.CsrfConfigurer;
 import org.springframework.security.web.SecurityFilterChain;
-import org.springframework.security.web.csrf.CookieCsrfTokenRepository;
-import org.springframework.security.web.csrf.CsrfToken;
-import org.springframework.security.web.csrf.CsrfTokenRequestHandler;
-import org.springframework.security.web.csrf.XorCsrfTokenRequestAttributeHandler;
 
 import static io.dlock.internal.actuate.EndpointTestApplication.LEAP_DAY;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -527,34 +520,15 @@ class DashboardBrowserTests extends DashboardTestSupport {
 		await(() -> text("#jobs tr[data-key*='nightly'] td").get(1).contains("Started by user 'alice'"));
 	}
 
-	/**
-	 * Expects the unmasked token in the header, like {@code csrf.spa()}, which is not
-	 * available in Spring Boot 3.5.
-	 */
+	/** Expects the unmasked token in the header. */
 	static class SinglePageApplication extends EndpointTestApplication {
 
 		@Bean
 		SecurityFilterChain security(HttpSecurity http) throws Exception {
 			return http.authorizeHttpRequests((requests) -> requests.anyRequest().authenticated())
 				.formLogin(Customizer.withDefaults())
-				.csrf((csrf) -> csrf.csrfTokenRepository(CookieCsrfTokenRepository.withHttpOnlyFalse())
-					.csrfTokenRequestHandler(new UnmaskedHeaderHandler(new XorCsrfTokenRequestAttributeHandler())))
+				.csrf(CsrfConfigurer::spa)
 				.build();
-		}
-
-	}
-
-	private record UnmaskedHeaderHandler(CsrfTokenRequestHandler masked) implements CsrfTokenRequestHandler {
-
-		@Override
-		public void handle(HttpServletRequest request, HttpServletResponse response, Supplier<CsrfToken> token) {
-			this.masked.handle(request, response, token);
-		}
-
-		@Override
-		public @Nullable String resolveCsrfTokenValue(HttpServletRequest request, CsrfToken token) {
-			String header = request.getHeader(token.getHeaderName());
-			return (header != null) ? header : this.masked.resolveCsrfTokenValue(request, token);
 		}
 
 	}

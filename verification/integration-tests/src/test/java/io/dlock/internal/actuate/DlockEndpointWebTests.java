@@ -48,7 +48,7 @@ import static org.awaitility.Awaitility.await;
  * Tests for the {@link DlockEndpoint} over HTTP, in applications with Spring Security and
  * custom Jackson settings.
  */
-@Tag("boot3")
+@Tag("oldest")
 class DlockEndpointWebTests {
 
 	@Nested

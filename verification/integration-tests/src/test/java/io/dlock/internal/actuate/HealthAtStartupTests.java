@@ -14,11 +14,8 @@ import java.util.stream.Stream;
 import javax.sql.DataSource;
 
 import io.dlock.autoconfigure.DlockAutoConfiguration;
-import io.dlock.autoconfigure.DlockBoot3HealthAutoConfiguration;
 import io.dlock.autoconfigure.DlockHealthAutoConfiguration;
-import io.dlock.testing.BootCompatibility;
 import io.dlock.testing.RedisServer;
-import io.dlock.testing.ReportedHealth;
 import io.dlock.testing.ThreadPerTask;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
@@ -29,6 +26,8 @@ import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.boot.health.contributor.Health;
+import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -38,8 +37,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 /**
- * Tests for the first {@link LockHealth} of an application. The store responds only after
- * the application has started and the health check has begun.
+ * Tests for the first {@link LockHealthIndicator} of an application. The store responds
+ * only after the application has started and the health check has begun.
  */
 class HealthAtStartupTests {
 
@@ -47,9 +46,7 @@ class HealthAtStartupTests {
 	private static final String[] LONG_TIMEOUTS = { "dlock.connect-timeout=1m", "dlock.command-timeout=1m" };
 
 	private static final ApplicationContextRunner contextRunner = new ApplicationContextRunner()
-		.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class,
-				BootCompatibility.isBoot3() ? DlockBoot3HealthAutoConfiguration.class
-						: DlockHealthAutoConfiguration.class))
+		.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class, DlockHealthAutoConfiguration.class))
 		.withPropertyValues("dlock.store=redis")
 		.withPropertyValues(LONG_TIMEOUTS);
 
@@ -60,7 +57,7 @@ class HealthAtStartupTests {
 	@BeforeAll
 	static void loadClient() {
 		contextRunner.withPropertyValues("dlock.port=" + redis.port())
-			.run((context) -> await().until(() -> ReportedHealth.of(context).status().equals("UP")));
+			.run((context) -> await().until(() -> health(context).getStatus().getCode().equals("UP")));
 	}
 
 	@Test
@@ -95,15 +92,15 @@ class HealthAtStartupTests {
 	void firstCheckWhenPasswordIsRejectedIsOutOfService() {
 		contextRunner.withPropertyValues("dlock.port=" + redis.port(), "dlock.username=alice", "dlock.password=wrong")
 			.run((context) -> {
-				ReportedHealth health = ReportedHealth.of(context);
-				assertThat(health.status()).isEqualTo("OUT_OF_SERVICE");
-				assertThat(health.details()).extractingByKey("reason").asString().contains("WRONGPASS");
+				Health health = health(context);
+				assertThat(health.getStatus().getCode()).isEqualTo("OUT_OF_SERVICE");
+				assertThat(health.getDetails()).extractingByKey("reason").asString().contains("WRONGPASS");
 			});
 	}
 
 	@Test
 	@Tag("slow")
-	@Tag("boot3")
+	@Tag("oldest")
 	void waitingCheckInWebFluxBlocksNeitherEventLoopNorProbes() {
 		redis.pause();
 		try (ConfigurableApplicationContext context = startWebFluxApplication()) {
@@ -122,6 +119,10 @@ class HealthAtStartupTests {
 		}
 	}
 
+	private static Health health(ApplicationContext context) {
+		return context.getBean("dlockHealthIndicator", HealthIndicator.class).health();
+	}
+
 	private static void assertFirstCheckIsUp(RedisServer server, String... properties) {
 		server.pause();
 		try {
@@ -134,11 +135,10 @@ class HealthAtStartupTests {
 	}
 
 	private static String firstStatus(ApplicationContext context, Runnable resumeStore) {
-		CompletableFuture<ReportedHealth> check = CompletableFuture.supplyAsync(() -> ReportedHealth.of(context),
-				ThreadPerTask.EXECUTOR);
+		CompletableFuture<Health> check = CompletableFuture.supplyAsync(() -> health(context), ThreadPerTask.EXECUTOR);
 		await().until(() -> check.isDone() || findWaitingCheck().isPresent());
 		resumeStore.run();
-		return check.join().status();
+		return check.join().getStatus().getCode();
 	}
 
 	private static Optional<Thread> findWaitingCheck() {
@@ -147,7 +147,7 @@ class HealthAtStartupTests {
 			.stream()
 			.filter((thread) -> thread.getState() == Thread.State.TIMED_WAITING)
 			.filter((thread) -> Stream.of(thread.getStackTrace())
-				.anyMatch((frame) -> frame.getClassName().equals(LockHealth.class.getName())))
+				.anyMatch((frame) -> frame.getClassName().equals(LockHealthIndicator.class.getName())))
 			.findAny();
 	}
 

@@ -25,7 +25,6 @@ import io.dlock.internal.job.JobTestContext;
 import io.dlock.internal.job.execution.ExecutionClaimer;
 import io.dlock.internal.job.execution.JobInterceptor;
 import io.dlock.internal.reactive.ReactorAdvice;
-import io.dlock.testing.RetryOnConflict;
 import io.grpc.stub.StreamObserver;
 import io.micrometer.observation.ObservationRegistry;
 import jakarta.annotation.PreDestroy;
@@ -58,6 +57,7 @@ import org.springframework.data.domain.Page;
 import org.springframework.data.util.Streamable;
 import org.springframework.http.HttpEntity;
 import org.springframework.http.ResponseEntity;
+import org.springframework.resilience.annotation.Retryable;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.EnableAsync;
 import org.springframework.scheduling.annotation.Scheduled;
@@ -443,7 +443,7 @@ class InvalidAnnotationTests {
 
 	}
 
-	@RetryOnConflict
+	@Retryable
 	static class RetriedClass {
 
 		@SingletonJob(maxRetries = 1)
@@ -463,7 +463,7 @@ class InvalidAnnotationTests {
 
 	static class RetriedBySpring {
 
-		@RetryOnConflict
+		@Retryable
 		@SingletonJob
 		void job() {
 		}
@@ -574,12 +574,12 @@ class InvalidAnnotationTests {
 		void negativeRetries();
 
 		@Reason(RETRYABLE)
-		@RetryOnConflict
+		@Retryable
 		@SingletonJob(maxRetries = 1)
 		void retriedTwice();
 
 		@Reason(RETRYABLE)
-		@RetryOnConflict
+		@Retryable
 		@SingletonJob
 		@Scheduled(cron = "@daily")
 		void retriedAndScheduled();

@@ -36,7 +36,7 @@ import static org.awaitility.Awaitility.await;
 /**
  * Tests the work of leaders that use event listeners, on two instances.
  */
-@Tag("boot3")
+@Tag("oldest")
 @Tag("database")
 class LeaderElectionTests {
 

@@ -40,7 +40,7 @@ import static org.junit.jupiter.api.Named.named;
  * once with one. There is a single thread, so both runs must store the same rows.
  */
 @Tag("slow")
-@Tag("boot3")
+@Tag("oldest")
 @SpringJUnitConfig(BackOffice.class)
 @TestPropertySource(properties = "dlock.store=memory")
 @DirtiesContext

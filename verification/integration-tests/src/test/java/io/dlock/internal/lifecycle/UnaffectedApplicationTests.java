@@ -73,7 +73,7 @@ class UnaffectedApplicationTests {
 	private static final String WITH_DLOCK = "--dlock.store=memory";
 
 	@Tag("slow")
-	@Tag("boot3")
+	@Tag("oldest")
 	@ParameterizedTest
 	@CsvSource({ "memory, reactive, true", "redis, servlet, true", "redis, none, false", "jdbc, none, true",
 			"jdbc, none, false" })

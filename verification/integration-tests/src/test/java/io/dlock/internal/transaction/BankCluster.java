@@ -7,9 +7,7 @@ import java.util.concurrent.CompletableFuture;
 
 import io.dlock.LockRegistry;
 import io.dlock.annotation.WithLock;
-import io.dlock.testing.BootAutoConfiguration;
 import io.dlock.testing.DatabaseServer;
-import io.dlock.testing.ImportBootAutoConfiguration;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SchemaScripts;
 import io.dlock.testing.Timing;
@@ -19,6 +17,11 @@ import io.dlock.testing.application.TestApplications;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceTransactionManagerAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.JdbcTemplateAutoConfiguration;
+import org.springframework.boot.transaction.autoconfigure.TransactionAutoConfiguration;
+import org.springframework.boot.transaction.autoconfigure.TransactionManagerCustomizationAutoConfiguration;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
@@ -113,10 +116,9 @@ final class BankCluster implements AutoCloseable {
 	}
 
 	@Configuration(proxyBeanMethods = false)
-	@ImportAutoConfiguration(AopAutoConfiguration.class)
-	@ImportBootAutoConfiguration({ BootAutoConfiguration.DATA_SOURCE, BootAutoConfiguration.TRANSACTION_MANAGER,
-			BootAutoConfiguration.JDBC_TEMPLATE, BootAutoConfiguration.TRANSACTION,
-			BootAutoConfiguration.TRANSACTION_MANAGER_CUSTOMIZATION })
+	@ImportAutoConfiguration({ AopAutoConfiguration.class, DataSourceAutoConfiguration.class,
+			DataSourceTransactionManagerAutoConfiguration.class, JdbcTemplateAutoConfiguration.class,
+			TransactionAutoConfiguration.class, TransactionManagerCustomizationAutoConfiguration.class })
 	@Import({ Accounts.class, Payments.class, Invoices.class })
 	static class Application {
 

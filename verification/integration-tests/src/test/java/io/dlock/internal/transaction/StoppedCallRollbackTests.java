@@ -15,8 +15,6 @@ import io.dlock.LockRegistry;
 import io.dlock.LockedRunnable;
 import io.dlock.annotation.SingletonWorker;
 import io.dlock.internal.testsupport.InMemoryLocks;
-import io.dlock.testing.BootAutoConfiguration;
-import io.dlock.testing.ImportBootAutoConfiguration;
 import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.application.TestApplication;
 import jakarta.persistence.Entity;
@@ -26,6 +24,10 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
+import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.JdbcTemplateAutoConfiguration;
+import org.springframework.boot.transaction.autoconfigure.TransactionAutoConfiguration;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
@@ -142,8 +144,8 @@ class StoppedCallRollbackTests {
 		return this.jdbc.queryForList("SELECT amount FROM ledger ORDER BY amount", Integer.class);
 	}
 
-	@ImportBootAutoConfiguration({ BootAutoConfiguration.DATA_SOURCE, BootAutoConfiguration.JDBC_TEMPLATE,
-			BootAutoConfiguration.TRANSACTION })
+	@ImportAutoConfiguration({ DataSourceAutoConfiguration.class, JdbcTemplateAutoConfiguration.class,
+			TransactionAutoConfiguration.class })
 	@Import(Bank.class)
 	static class Application {
 

@@ -71,7 +71,7 @@ import static org.mockito.Mockito.mock;
  * and what the outcome must be unless dlock rejects that transaction.
  */
 @Tag("slow")
-@Tag("boot3")
+@Tag("oldest")
 @EnabledIf(value = "io.dlock.testing.DatabaseServer#hasPostgres", disabledReason = DatabaseServer.NO_POSTGRES)
 class TransactionOutcomeTests {
 
@@ -376,10 +376,7 @@ class TransactionOutcomeTests {
 
 	// JTA
 
-	/**
-	 * Only the coordinator may roll back. On Spring Boot 3.5, the connection is still
-	 * idle, so a baseline query would be rolled back.
-	 */
+	/** Only the coordinator may roll back, even on a connection that is still idle. */
 	@Test
 	void jtaTransactionCanLockBeforeFirstStatementOfItsConnection() {
 		TransactionalApplication application = applications.get(Manager.JTA);

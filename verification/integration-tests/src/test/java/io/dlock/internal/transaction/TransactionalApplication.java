@@ -13,8 +13,6 @@ import io.dlock.annotation.WithLock;
 import io.dlock.internal.aop.AopTestContext;
 import io.dlock.internal.fence.JdbcFence;
 import io.dlock.internal.fence.TransactionFence;
-import io.dlock.testing.EnableRetries;
-import io.dlock.testing.RetryOnConflict;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.Id;
@@ -24,6 +22,7 @@ import org.postgresql.xa.PGXADataSource;
 
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.dao.ConcurrencyFailureException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.orm.jpa.JpaTransactionManager;
@@ -31,6 +30,8 @@ import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 import org.springframework.orm.jpa.SharedEntityManagerCreator;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
+import org.springframework.resilience.annotation.EnableResilientMethods;
+import org.springframework.resilience.annotation.Retryable;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Propagation;
@@ -157,7 +158,7 @@ final class TransactionalApplication {
 		}
 
 		/** Has the retry policy of docs/locks.md. */
-		@RetryOnConflict
+		@Retryable(includes = ConcurrencyFailureException.class, delay = 1)
 		@Transactional
 		void withRetry(Runnable work) {
 			work.run();
@@ -236,7 +237,7 @@ final class TransactionalApplication {
 
 	@Configuration(proxyBeanMethods = false)
 	@EnableTransactionManagement
-	@EnableRetries
+	@EnableResilientMethods
 	static class Infrastructure {
 
 	}

@@ -1,6 +1,5 @@
 package io.dlock.internal.job.scheduling;
 
-import io.dlock.testing.BootCompatibility;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.aot.hint.RuntimeHints;
@@ -21,13 +20,13 @@ class SchedulingRuntimeHintsTests {
 
 	@Test
 	void zoneOfTriggerIsReadable() {
-		assertThat(BootCompatibility.hintForFieldAccess(CronTrigger.class, "zoneId")).accepts(this.hints);
+		assertThat(RuntimeHintsPredicates.reflection().onFieldAccess(CronTrigger.class, "zoneId")).accepts(this.hints);
 	}
 
 	@Test
 	void tasksCanBeIdentified() {
-		assertThat(BootCompatibility.hintForFieldAccess(new Task(System::gc).getRunnable().getClass(), "runnable"))
-			.accepts(this.hints);
+		assertThat(RuntimeHintsPredicates.reflection()
+			.onFieldAccess(new Task(System::gc).getRunnable().getClass(), "runnable")).accepts(this.hints);
 		assertThat(RuntimeHintsPredicates.reflection().onType(Runnable.class)).accepts(this.hints);
 	}
 

@@ -1,6 +1,5 @@
 package io.dlock.internal.store.redis;
 
-import io.dlock.testing.BootCompatibility;
 import io.lettuce.core.AbstractRedisClient;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -29,12 +28,13 @@ class RedisRuntimeHintsTests {
 
 	@Test
 	void channelsOfClientAreReadable() {
-		assertThat(BootCompatibility.hintForFieldAccess(AbstractRedisClient.class, "channels")).accepts(this.hints);
+		assertThat(RuntimeHintsPredicates.reflection().onFieldAccess(AbstractRedisClient.class, "channels"))
+			.accepts(this.hints);
 	}
 
 	@Test
 	void configurationOfFactoryIsReadable() {
-		assertThat(BootCompatibility.hintForFieldAccess(LettuceConnectionFactory.class, "configuration"))
+		assertThat(RuntimeHintsPredicates.reflection().onFieldAccess(LettuceConnectionFactory.class, "configuration"))
 			.accepts(this.hints);
 	}
 

@@ -15,8 +15,6 @@ import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.history.ForwardingStore;
 import io.dlock.internal.store.LockStore;
 import io.dlock.test.TestLocks;
-import io.dlock.testing.BootAutoConfiguration;
-import io.dlock.testing.ImportBootAutoConfiguration;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.application.TestScheduling;
@@ -27,7 +25,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.convert.ApplicationConversionService;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
@@ -196,7 +196,7 @@ class ClockSkewTests {
 	}
 
 	@Configuration(proxyBeanMethods = false)
-	@ImportBootAutoConfiguration(BootAutoConfiguration.DATA_SOURCE)
+	@ImportAutoConfiguration(DataSourceAutoConfiguration.class)
 	static class EmbeddedDatabase {
 
 	}

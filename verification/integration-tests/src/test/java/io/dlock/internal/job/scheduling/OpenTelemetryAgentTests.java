@@ -44,7 +44,7 @@ import static org.awaitility.Awaitility.await;
  * Runs an application under OpenTelemetry's agent, with and without dlock.
  */
 @Tag("slow")
-@Tag("boot3")
+@Tag("oldest")
 class OpenTelemetryAgentTests {
 
 	/** The name and the trace ID, as the console exporter prints them. */

@@ -15,7 +15,6 @@ import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
-import io.dlock.testing.BootAutoConfiguration;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.ProjectFiles;
 import io.dlock.testing.SchemaScripts;
@@ -26,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.task.TaskSchedulingAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.scheduling.annotation.EnableScheduling;
@@ -85,7 +85,7 @@ class AdministratorStatementsTests {
 
 	private static ApplicationContextRunner application(DatabaseServer server) {
 		return new ApplicationContextRunner()
-			.withConfiguration(AutoConfigurations.of(BootAutoConfiguration.DATA_SOURCE.type(),
+			.withConfiguration(AutoConfigurations.of(DataSourceAutoConfiguration.class,
 					TaskSchedulingAutoConfiguration.class, DlockAutoConfiguration.class))
 			.withBean(Invoices.class)
 			.withPropertyValues("dlock.store=jdbc", "spring.datasource.username=shop",

@@ -14,7 +14,6 @@ import javax.sql.DataSource;
 import com.zaxxer.hikari.HikariDataSource;
 import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
-import io.dlock.testing.BootAutoConfiguration;
 import org.apache.commons.dbcp2.BasicDataSource;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,6 +24,7 @@ import org.mockito.Answers;
 
 import org.springframework.beans.BeanUtils;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
@@ -202,8 +202,7 @@ class DatabaseConnectionTests {
 			"hikari.connection-init-sql=SET AUTOCOMMIT OFF" })
 	void acquireCommitsWhenAutoCommitIsDisabled(String setting) {
 		new ApplicationContextRunner()
-			.withConfiguration(
-					AutoConfigurations.of(DlockAutoConfiguration.class, BootAutoConfiguration.DATA_SOURCE.type()))
+			.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class, DataSourceAutoConfiguration.class))
 			.withPropertyValues("dlock.store=jdbc", "spring.datasource." + setting)
 			.run((context) -> {
 				assertThat(context.getBean(LockRegistry.class).obtain("stock").tryLock()).isTrue();

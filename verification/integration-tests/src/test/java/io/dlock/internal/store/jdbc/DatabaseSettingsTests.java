@@ -14,7 +14,6 @@ import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.internal.fence.FenceTableVerifier;
 import io.dlock.internal.sql.SchemaInitializationMode;
 import io.dlock.internal.store.StoreClient;
-import io.dlock.testing.BootAutoConfiguration;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.SchemaScripts;
@@ -34,6 +33,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
@@ -72,8 +72,7 @@ class DatabaseSettingsTests {
 
 	private static ApplicationContextRunner application(String url, String username) {
 		return new ApplicationContextRunner()
-			.withConfiguration(
-					AutoConfigurations.of(DlockAutoConfiguration.class, BootAutoConfiguration.DATA_SOURCE.type()))
+			.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class, DataSourceAutoConfiguration.class))
 			.withUserConfiguration(Transactions.class)
 			.withPropertyValues("spring.datasource.url=" + url, "spring.datasource.username=" + username,
 					"spring.datasource.hikari.maximum-pool-size=1");

@@ -15,7 +15,6 @@ import java.util.TimeZone;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-import io.dlock.internal.store.RecordingListener;
 import javax.sql.DataSource;
 
 import io.dlock.LockRegistry;
@@ -26,9 +25,9 @@ import io.dlock.internal.sql.SchemaInitializationMode;
 import io.dlock.internal.sql.StoreDialect.StatementOption;
 import io.dlock.internal.sql.TableCreator.Table;
 import io.dlock.internal.sql.TableValidator;
+import io.dlock.internal.store.RecordingListener;
 import io.dlock.internal.store.SerializedLock;
 import io.dlock.internal.store.StoreListener;
-import io.dlock.testing.BootAutoConfiguration;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.SchemaScripts;
 import org.junit.jupiter.api.AfterAll;
@@ -48,6 +47,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
@@ -78,8 +78,7 @@ import static org.mockito.Mockito.verify;
 class SchemaInitializationTests {
 
 	private static final ApplicationContextRunner RUNNER = new ApplicationContextRunner()
-		.withConfiguration(
-				AutoConfigurations.of(DlockAutoConfiguration.class, BootAutoConfiguration.DATA_SOURCE.type()))
+		.withConfiguration(AutoConfigurations.of(DlockAutoConfiguration.class, DataSourceAutoConfiguration.class))
 		.withPropertyValues("dlock.store=jdbc");
 
 	private static final String KEY = "PRIMARY KEY \\(id\\)";

@@ -52,7 +52,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
  * is configured to connect, and dlock relies on inheriting those settings.
  */
 @Tag("slow")
-@Tag("boot3")
+@Tag("oldest")
 class ManagedRedisTests {
 
 	@RegisterExtension

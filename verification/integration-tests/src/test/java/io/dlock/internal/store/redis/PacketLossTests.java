@@ -23,10 +23,10 @@ import static org.awaitility.Awaitility.await;
 
 /**
  * Tests for a network that drops packets. They depend on the version of Lettuce, so
- * unlike the other fault tests, they also run on Spring Boot 3.5.
+ * unlike the other fault tests, they also run on the oldest Spring Boot.
  */
 @Tag("slow")
-@Tag("boot3")
+@Tag("oldest")
 class PacketLossTests {
 
 	/** Long enough that no lock expires during a test. */

@@ -5,11 +5,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 import io.dlock.Lease;
-import io.dlock.autoconfigure.DlockBoot3HealthAutoConfiguration;
 import io.dlock.autoconfigure.DlockHealthAutoConfiguration;
 import io.dlock.testing.RedisDocumentation;
 import io.dlock.testing.RedisServer;
-import io.dlock.testing.ReportedHealth;
 import io.dlock.testing.RespClient;
 import io.dlock.testing.application.TestApplication;
 import io.dlock.testing.application.TestApplications;
@@ -20,6 +18,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
+import org.springframework.boot.health.contributor.Health;
+import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 
@@ -95,7 +95,11 @@ class SentinelSecurityTests {
 		startSentinels(documented("sentinel rights").replaceAll("sentinel auth-.*", ""));
 		TestApplication application = startApplication();
 		await().until(() -> output.getOut().contains("auth-pass"));
-		assertThat(ReportedHealth.of(application.context()).status()).isEqualTo("UP");
+		assertThat(application.context()
+			.getBean("dlockHealthIndicator", HealthIndicator.class)
+			.health()
+			.getStatus()
+			.getCode()).isEqualTo("UP");
 		assertThat(output).containsOnlyOnce("auth-pass");
 	}
 
@@ -124,7 +128,7 @@ class SentinelSecurityTests {
 		return String.join("\n", RedisDocumentation.block("<!-- conf: " + name + " -->")) + "\n";
 	}
 
-	@ImportAutoConfiguration({ DlockHealthAutoConfiguration.class, DlockBoot3HealthAutoConfiguration.class })
+	@ImportAutoConfiguration(DlockHealthAutoConfiguration.class)
 	static class Health {
 
 	}

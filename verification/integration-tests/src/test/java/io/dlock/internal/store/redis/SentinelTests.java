@@ -22,7 +22,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 /**
  * Integration tests for applications that connect through real sentinels.
  */
-@Tag("boot3")
+@Tag("oldest")
 class SentinelTests {
 
 	@RegisterExtension

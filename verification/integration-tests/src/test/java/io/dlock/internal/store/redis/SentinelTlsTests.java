@@ -32,7 +32,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
  * The applications list one sentinel, and discover the others.
  */
 @Tag("slow")
-@Tag("boot3")
+@Tag("oldest")
 @ExtendWith(OutputCaptureExtension.class)
 class SentinelTlsTests {
 

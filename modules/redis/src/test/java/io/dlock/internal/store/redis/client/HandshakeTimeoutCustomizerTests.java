@@ -25,7 +25,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("valkey")
-@Tag("boot3")
+@Tag("oldest")
 class HandshakeTimeoutCustomizerTests {
 
 	@Test

@@ -24,7 +24,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests the advice for a self-signed certificate that was issued for another name.
  */
 @Tag("slow")
-class TlsVerificationBoot4Tests {
+class TlsVerificationTests {
 
 	@ParameterizedTest
 	@CsvSource({ "CA, spring.data.redis.ssl.bundle=redis", "NONE, spring.data.redis.ssl.enabled=true" })

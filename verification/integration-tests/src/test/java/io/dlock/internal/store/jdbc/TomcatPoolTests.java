@@ -13,7 +13,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests for {@link UnpooledDataSource} with settings that only recent versions of
  * Tomcat's pool have.
  */
-class TomcatPoolBoot4Tests {
+class TomcatPoolTests {
 
 	@Test
 	void connectionIsInitializedLikeThoseOfPool() {

@@ -7,17 +7,17 @@ import io.dlock.autoconfigure.DlockAutoConfiguration;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.autoconfigure.jdbc.DataSourceAutoConfiguration;
-import org.springframework.boot.autoconfigure.jdbc.JdbcConnectionDetails;
+import org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration;
+import org.springframework.boot.jdbc.autoconfigure.JdbcConnectionDetails;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.jdbc.core.JdbcTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests the JDBC store with the {@link JdbcConnectionDetails} of Spring Boot 3.
+ * Tests the JDBC store with {@link JdbcConnectionDetails}.
  */
-class ConnectionDetailsBoot3Tests {
+class ConnectionDetailsTests {
 
 	/**
 	 * Docker Compose and Testcontainers provide details that Boot applies to the pool.
