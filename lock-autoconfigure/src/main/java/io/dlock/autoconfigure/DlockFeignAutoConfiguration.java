@@ -21,8 +21,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClas
  */
 @AutoConfiguration
 @ConditionalOnClass(name = { DlockFeignAutoConfiguration.SPECIFICATION, RedisStoreConfiguration.STORE_CLASS })
-@ConditionalOnMissingClass({ "org.springframework.boot.data.autoconfigure.web.DataWebProperties",
-		"org.springframework.boot.autoconfigure.data.web.SpringDataWebProperties" })
+@ConditionalOnMissingClass("org.springframework.boot.data.autoconfigure.web.DataWebProperties")
 public final class DlockFeignAutoConfiguration implements BeanDefinitionRegistryPostProcessor {
 
 	static final String SPECIFICATION = "org.springframework.cloud.openfeign.FeignClientSpecification";

@@ -184,9 +184,7 @@ class UnaffectedApplicationTests {
 	/** JPA is excluded only because it is slow to start. */
 	@Configuration(proxyBeanMethods = false)
 	@EnableAutoConfiguration(
-			excludeName = { "org.springframework.boot.autoconfigure.orm.jpa.HibernateJpaAutoConfiguration",
-					"org.springframework.boot.hibernate.autoconfigure.HibernateJpaAutoConfiguration",
-					"org.springframework.boot.autoconfigure.data.jpa.JpaRepositoriesAutoConfiguration",
+			excludeName = { "org.springframework.boot.hibernate.autoconfigure.HibernateJpaAutoConfiguration",
 					"org.springframework.boot.data.jpa.autoconfigure.DataJpaRepositoriesAutoConfiguration" })
 	@EnableScheduling
 	@EnableSchedulerLock(defaultLockAtMostFor = "1m")
