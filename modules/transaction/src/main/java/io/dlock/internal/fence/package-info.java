@@ -13,7 +13,7 @@
  * <li>{@link io.dlock.internal.fence.TransactionFence} applies either fence to
  * Spring-managed transactions, and {@code UnfencedCommitWarning} reports those that no
  * fence covers.
- * <li>{@link io.dlock.internal.fence.Snapshots} rejects a lock that comes too late for
+ * <li>{@link io.dlock.internal.fence.Snapshots} detects a lock that comes too late for
  * the snapshot of its transaction.
  * <li>{@code FenceTableVerifier} checks the table of {@code dlock.fence.table} at
  * startup.
@@ -39,6 +39,9 @@
  * <li>MySQL's locks are exclusive and belong to the session. Each key therefore has eight
  * lanes, and a connection that fails to release its locks is closed. The gate is off if
  * JPA returns its connection during the commit.
+ * <li>The gate is off unless the driver is an official one and no proxy is found to map
+ * the connection to other sessions. The idle timeout could otherwise end some shards of a
+ * transaction, while the others commit.
  * <li>Only an error that shows advisory locks to be unavailable turns the gate off. Any
  * other rejects the transaction, even if the application catches the exception.
  * <li>The gate cannot detect a snapshot that is older than the lock, which is why late

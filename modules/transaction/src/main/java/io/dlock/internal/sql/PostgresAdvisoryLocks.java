@@ -43,9 +43,8 @@ final class PostgresAdvisoryLocks implements AdvisoryLocks {
 			* current_setting('max_locks_per_transaction')::integer / 2 / %s) block
 			WHERE pg_try_advisory_xact_lock(? + block) LIMIT ?) reserved""".formatted(BLOCK_SIZE);
 
-	private static final String EXISTS = "SELECT 1 FROM pg_proc WHERE proname = 'pg_advisory_xact_lock'";
-
-	private static final String FEATURE_NOT_SUPPORTED = "0A000";
+	private static final String EXISTS = """
+			SELECT current_setting('server_version') FROM pg_proc WHERE proname = 'pg_advisory_xact_lock'""";
 
 	private static final String CONNECTION_FAILURE = "08006";
 
@@ -55,10 +54,16 @@ final class PostgresAdvisoryLocks implements AdvisoryLocks {
 
 	/** A compatible server that lacks advisory locks may not have savepoints either. */
 	@Override
-	public void verifyExistence(Connection connection) throws SQLException {
+	public void verifySupport(Connection connection) throws SQLException {
 		try (Statement statement = connection.createStatement(); ResultSet row = statement.executeQuery(EXISTS)) {
 			if (!row.next()) {
-				throw new SQLException("The server has no advisory locks", FEATURE_NOT_SUPPORTED);
+				throw SqlErrors.unsupported("The server has no advisory locks");
+			}
+			// A pooler such as PgBouncer reports the server's version, although it may
+			// have cached the numbers before an upgrade.
+			String reported = connection.getMetaData().getDatabaseProductVersion();
+			if (!reported.replaceAll("\\d", "").equals(row.getString(1).replaceAll("\\d", ""))) {
+				throw SqlErrors.unsupported("The proxy '" + reported + "' maps the connection to other sessions");
 			}
 		}
 	}
@@ -84,7 +89,9 @@ final class PostgresAdvisoryLocks implements AdvisoryLocks {
 	/** With auto-commit, a failing transaction would keep part of its changes. */
 	private static void disableAutoCommit(Connection connection) throws SQLException {
 		try {
-			connection.setAutoCommit(false);
+			if (!connection.isClosed()) {
+				connection.setAutoCommit(false);
+			}
 		}
 		catch (SQLException | RuntimeException ex) {
 			connection.abort(Runnable::run);

@@ -5,6 +5,7 @@ import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -72,6 +73,8 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static org.mockito.AdditionalAnswers.delegatesTo;
+import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.BDDMockito.willReturn;
 import static org.mockito.BDDMockito.willThrow;
 import static org.mockito.Mockito.mock;
 
@@ -195,12 +198,11 @@ class CommitGateTests {
 				Connection committing = server.connect()) {
 			committing.setAutoCommit(false);
 			Dialect.of(committing).advisoryLocks(committing).lock(committing, List.of(KEY), 60);
-			instance.transaction.executeWithoutResult((status) -> {
+			assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> instance.inTransaction(() -> {
 				assertThatExceptionOfType(StaleLockException.class)
 					.isThrownBy(() -> instance.lock().run(() -> instance.deposit(NOTHING)));
 				assertThat(instance.jdbc.update("UPDATE account SET balance = 1")).isOne();
-				status.setRollbackOnly();
-			});
+			}));
 		}
 		assertThat(balance()).isZero();
 	}
@@ -275,6 +277,60 @@ class CommitGateTests {
 			});
 		}
 		assertThat(balance()).isEqualTo(2);
+	}
+
+	/** HikariCP closes the connection after this SQL state. */
+	@Test
+	void unsupportedFeatureBehindHikariFailsNoTransaction(CapturedOutput output) {
+		assumeTrue(this.postgres, "Only PostgreSQL lets a user replace its functions");
+		server.execute("CREATE SCHEMA compatible", """
+				CREATE FUNCTION compatible.pg_advisory_xact_lock(bigint) RETURNS void LANGUAGE plpgsql
+				AS $$ BEGIN RAISE feature_not_supported; END $$""");
+		try (Instance instance = new Instance(server.url(),
+				"spring.datasource.hikari.connection-init-sql=SET search_path = public, compatible, pg_catalog")) {
+			instance.lock().run(() -> instance.deposit(NOTHING));
+			instance.inTransaction(() -> instance.lock().run(() -> instance.deposit(NOTHING)));
+		}
+		assertThat(balance()).isEqualTo(2);
+		assertThat(output.getAll().lines()).filteredOn((line) -> line.contains("A delayed commit")).hasSize(1);
+	}
+
+	@Test
+	void sessionBehindAnotherDriverIsNotChanged() throws SQLException {
+		try (Connection connection = server.connect()) {
+			Connection middleware = mock(Connection.class, delegatesTo(connection));
+			willReturn(false).given(middleware).isWrapperFor(any());
+			assertThat(Dialect.of(middleware).advisoryLocks(middleware)).isNull();
+		}
+	}
+
+	@Test
+	void sessionBehindProxyIsNotChanged(CapturedOutput output) {
+		List<String> statements = new ArrayList<>();
+		try (FaultyDatabase proxy = new FaultyDatabase((sql) -> {
+			statements.add(sql);
+			return sql.replace("CONNECTION_ID()", "0").replace("current_setting('server_version')", "'another'");
+		})) {
+			first.lock().run(() -> proxy.inTransaction(() -> proxy.jdbc.update("UPDATE account SET balance = 1")));
+		}
+		assertThat(balance()).isOne();
+		assertThat(statements).noneMatch((sql) -> sql.contains("_timeout"));
+		assertThat(output).contains("A delayed commit", "other sessions");
+	}
+
+	@Test
+	void proxyWhoseSessionIdMatchesByChanceFailsOneTransaction() {
+		assumeTrue(!this.postgres, "Only MySQL and MariaDB compare session IDs");
+		AtomicBoolean matches = new AtomicBoolean(true);
+		try (FaultyDatabase proxy = new FaultyDatabase(
+				(sql) -> (sql.contains("CONNECTION_ID()") && !matches.getAndSet(false))
+						? sql.replace("CONNECTION_ID()", "0") : sql)) {
+			Runnable deposit = () -> first.lock()
+				.run(() -> proxy.inTransaction(() -> proxy.jdbc.update("UPDATE account SET balance = balance + 1")));
+			assertThatExceptionOfType(StaleLockException.class).isThrownBy(deposit::run);
+			deposit.run();
+		}
+		assertThat(balance()).isOne();
 	}
 
 	@Test
