@@ -1,6 +1,5 @@
 package io.dlock.test;
 
-import io.dlock.internal.core.TransactionBinding;
 import io.dlock.internal.testsupport.ContextLocksResetter;
 
 import org.springframework.test.context.TestContext;
@@ -8,9 +7,7 @@ import org.springframework.test.context.support.AbstractTestExecutionListener;
 
 /**
  * Resets the {@link TestLocks} bean after each test method, or after the last of several
- * that overlap. With any store, it also prevents the transaction of a
- * {@code @Transactional} test from keeping locks: that transaction spans the whole test,
- * so other threads could never acquire them.
+ * that overlap.
  */
 class TestLocksTestExecutionListener extends AbstractTestExecutionListener {
 
@@ -26,10 +23,6 @@ class TestLocksTestExecutionListener extends AbstractTestExecutionListener {
 	@Override
 	public void beforeTestMethod(TestContext test) {
 		if (test.hasApplicationContext()) {
-			String transactionName = test.getTestClass().getName() + "." + test.getTestMethod().getName();
-			test.getApplicationContext()
-				.getBeanProvider(TransactionBinding.class)
-				.ifAvailable((binding) -> binding.exclude(transactionName));
 			test.getApplicationContext()
 				.getBeanProvider(ContextLocksResetter.class)
 				.ifAvailable(ContextLocksResetter::beforeTest);
