@@ -57,12 +57,14 @@ record RowQuery(SessionImplementor session, EntityEntry entry, Purpose purpose) 
 	 * example with plain JDBC or through a trigger. Only PostgreSQL reveals that.
 	 */
 	boolean isWrittenByTransaction() {
-		return dialect() instanceof PostgreSQLDialect && this.session.doReturningWork((connection) -> {
+		// JTA has no savepoints, and Atomikos discards a connection that requests one.
+		boolean jta = this.session.getTransactionCoordinator().getTransactionCoordinatorBuilder().isJta();
+		return dialect() instanceof PostgreSQLDialect && !jta && this.session.doReturningWork((connection) -> {
 			try {
 				return hasOwnTransactionId(connection);
 			}
 			catch (SQLException | JDBCException ex) {
-				return false; // A view has no transaction IDs, and JTA has no savepoints.
+				return false; // A view has no transaction IDs.
 			}
 		});
 	}

@@ -221,6 +221,40 @@ final class Shop {
 
 	}
 
+	/** Is cached as it was written, which is more precise than its columns. */
+	@Entity(name = "ticket")
+	@Cache(usage = CacheConcurrencyStrategy.READ_WRITE)
+	static class Ticket {
+
+		@Id
+		int id;
+
+		int steps;
+
+		@Column(secondPrecision = 3)
+		Instant changed;
+
+		@Column(precision = 10, scale = 2)
+		BigDecimal price;
+
+	}
+
+	/** Has a column that is narrower than its attribute. */
+	@Entity(name = "parcel")
+	static class Parcel {
+
+		@Id
+		int id;
+
+		int scans;
+
+		@Column(columnDefinition = "real")
+		double weight;
+
+		double worth;
+
+	}
+
 	/** Is soft-deleted, and has mappings that resist comparison. */
 	@Entity(name = "cart")
 	@SQLRestriction("archived = false")

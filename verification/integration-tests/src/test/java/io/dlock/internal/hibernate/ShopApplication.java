@@ -86,7 +86,7 @@ class ShopApplication {
 				Shop.Wallet.class.getName(), Shop.Customer.class.getName(), Shop.Company.class.getName(),
 				Shop.Item.class.getName(), Shop.Stock.class.getName(), Shop.Price.class.getName(),
 				Shop.Plan.class.getName(), Shop.Cart.class.getName(), Shop.Coupon.class.getName(),
-				Shop.Report.class.getName());
+				Shop.Report.class.getName(), Shop.Ticket.class.getName(), Shop.Parcel.class.getName());
 	}
 
 	@Bean
