@@ -31,8 +31,8 @@ public final class DlockShedLockAutoConfiguration {
 	@Lazy(false) // ShedLock's first lookup may come from a destruction callback.
 	@ConditionalOnBean(LockEngine.class)
 	@ConditionalOnMissingBean
-	LockProvider dlockLockProvider(LockEngine engine, DlockProperties properties) {
-		return new DlockLockProvider(engine.registry(), properties.ttl());
+	LockProvider dlockLockProvider(LockEngine engine) {
+		return new DlockLockProvider(engine.registry());
 	}
 
 	@Bean

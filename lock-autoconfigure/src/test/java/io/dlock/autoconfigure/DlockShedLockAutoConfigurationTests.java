@@ -17,7 +17,6 @@ import io.dlock.LockHolder;
 import io.dlock.LockRegistry;
 import io.dlock.LockRegistryClosedException;
 import io.dlock.LockStoreUnavailableException;
-import io.dlock.StaleLockException;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.job.operations.JobOperations;
@@ -30,6 +29,8 @@ import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock.InterceptMo
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.task.TaskSchedulingAutoConfiguration;
@@ -48,10 +49,11 @@ import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
-import org.springframework.transaction.TransactionStatus;
+import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.awaitility.Awaitility.await;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.verifyNoInteractions;
@@ -103,22 +105,29 @@ class DlockShedLockAutoConfigurationTests {
 		this.contexts.withPropertyValues("dlock.ttl=1h").run(this::assertLockIsFreedAfterLockAtMostFor);
 	}
 
-	/** A transaction would otherwise keep the lock until it completes. */
 	@Test
-	void lockInTransactionIsFreedAfterLockAtMostForAndCommitIsRejected() {
+	void transactionCommitsAfterLockAtMostFor() {
 		DataSourceTransactionManager manager = new DataSourceTransactionManager(
 				new DriverManagerDataSource("jdbc:h2:mem:shedlock"));
 		this.contexts.withPropertyValues("dlock.ttl=1h")
 			.withBean(DataSourceTransactionManager.class, () -> manager)
-			.run((context) -> {
-				TransactionStatus transaction = manager.getTransaction(null);
-				try {
-					assertLockIsFreedAfterLockAtMostFor(context);
-				}
-				finally {
-					assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> manager.commit(transaction));
-				}
-			});
+			.run((context) -> assertThatNoException().isThrownBy(() -> new TransactionTemplate(manager)
+				.executeWithoutResult((status) -> assertLockIsFreedAfterLockAtMostFor(context))));
+	}
+
+	/** The remaining time is how long a crash would block the lock. */
+	@ParameterizedTest
+	@CsvSource({ "30, 24", "3, 2" })
+	void renewalsDoNotExtendLockAtMostFor(int atMost, int elapsed) {
+		this.contexts.run((context) -> {
+			InMemoryLocks locks = context.getBean(InMemoryLocks.class);
+			LockConfiguration lock = new LockConfiguration(Instant.now(), "report", Duration.ofSeconds(atMost),
+					Duration.ZERO);
+			context.getBean(LockProvider.class).lock(lock).orElseThrow();
+			locks.advance(Duration.ofSeconds(elapsed));
+			assertThat(locks.registry().holder("report").orElseThrow().remaining())
+				.isLessThan(Duration.ofSeconds(atMost - elapsed + 2));
+		});
 	}
 
 	private void assertLockIsFreedAfterLockAtMostFor(ApplicationContext context) {

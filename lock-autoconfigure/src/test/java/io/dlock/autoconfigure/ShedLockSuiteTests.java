@@ -16,8 +16,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 
-import org.springframework.boot.context.properties.bind.Binder;
-import org.springframework.core.env.StandardEnvironment;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -53,8 +51,7 @@ class ShedLockSuiteTests extends AbstractLockProviderIntegrationTest {
 
 	@Override
 	protected LockProvider getLockProvider() {
-		return new DlockShedLockAutoConfiguration().dlockLockProvider(new LockEngine(this.locks),
-				Binder.get(new StandardEnvironment()).bindOrCreate("dlock", DlockProperties.class));
+		return new DlockShedLockAutoConfiguration().dlockLockProvider(new LockEngine(this.locks));
 	}
 
 	@Override

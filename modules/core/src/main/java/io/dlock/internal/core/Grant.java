@@ -124,9 +124,9 @@ final class Grant {
 		return this.lastSuccessSentAt;
 	}
 
-	RenewRequest createRenewRequest(boolean afterReconnect) {
-		return new RenewRequest(this.id, this.firstToken, this.definition.ttl(), this.definition.limit(),
-				afterReconnect);
+	RenewRequest createRenewRequest(long sentAt, boolean afterReconnect) {
+		return new RenewRequest(this.id, this.firstToken, this.definition.ttlAtAge(ageNanos(sentAt)),
+				this.definition.limit(), afterReconnect);
 	}
 
 	/** Makes a renewal due, even if one is in flight on a connection that may be lost. */
@@ -153,7 +153,7 @@ final class Grant {
 	 * renewal that is safe for only part of the TTL is retried like a failed one.
 	 */
 	void onRenewed(long sentAt, RenewResult.Renewed renewal, long now) {
-		long validityNanos = this.definition.validityNanos();
+		long validityNanos = LeaseDefinition.validityNanos(this.definition.ttlAtAge(ageNanos(sentAt)));
 		Duration safeFor = renewal.safeFor();
 		long extensionNanos = (safeFor != null) ? Math.min(safeFor.toNanos(), validityNanos) : validityNanos;
 		long extendedUntil = sentAt + extensionNanos;

@@ -20,9 +20,10 @@ import org.jspecify.annotations.Nullable;
  * @param metadata what the store writes atomically with the grant, or {@code null}
  * @param name the annotated method by which meters group the lease, or {@code null}
  * @param election whether the lease is that of a {@link Term}, which publishes its events
+ * @param fixedTerm see {@link InternalRegistry#obtainForFixedTerm}
  */
 record LeaseDefinition(String key, LockKind kind, int limit, Duration ttl, LockOptions options, Duration minHold,
-		@Nullable Metadata metadata, @Nullable String name, boolean election) {
+		@Nullable Metadata metadata, @Nullable String name, boolean election, boolean fixedTerm) {
 
 	/** Longer TTLs are renewed as often as this one. */
 	private static final long MAX_RENEWAL_TTL_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -33,18 +34,39 @@ record LeaseDefinition(String key, LockKind kind, int limit, Duration ttl, LockO
 	 */
 	private static final Duration MAX_MIN_HOLD = Duration.ofDays(36_500);
 
+	/**
+	 * Keeps a lease valid until the end of its fixed term, although only 90% of a TTL
+	 * count. A renewal 3 s before that end has a TTL of 4 s, and is valid for 3.6 s.
+	 */
+	private static final Duration FIXED_TERM_MARGIN = Duration.ofSeconds(1);
+
 	LeaseDefinition {
 		minHold = (minHold.compareTo(MAX_MIN_HOLD) > 0) ? MAX_MIN_HOLD : minHold;
 	}
 
 	LeaseDefinition(String key, LockKind kind, int limit, Duration ttl, LockOptions options, Duration minHold,
 			@Nullable Metadata metadata, @Nullable String name) {
-		this(key, kind, limit, ttl, options, minHold, metadata, name, false);
+		this(key, kind, limit, ttl, options, minHold, metadata, name, false, false);
 	}
 
 	static LeaseDefinition forElection(String key, Duration ttl) {
 		return new LeaseDefinition(key, LockKind.LEADERSHIP, LockStore.EXCLUSIVE, ttl, LockOptions.defaults(),
-				Duration.ZERO, null, null, true);
+				Duration.ZERO, null, null, true, false);
+	}
+
+	static LeaseDefinition forFixedTerm(String key, Duration term, Duration minHold) {
+		Duration ttl = (term.compareTo(LockOptions.MAX_TTL) < 0) ? term : LockOptions.MAX_TTL;
+		return new LeaseDefinition(key, LockKind.JOB, LockStore.EXCLUSIVE, ttl.plus(FIXED_TERM_MARGIN),
+				LockOptions.defaults().withMaxHold(term).withUntilCommit(false), minHold, null, null, false, true);
+	}
+
+	/** Returns the TTL of a renewal. That of a fixed term keeps the original expiry. */
+	Duration ttlAtAge(long ageNanos) {
+		if (!this.fixedTerm) {
+			return this.ttl;
+		}
+		Duration remaining = this.ttl.minusNanos(ageNanos);
+		return (remaining.compareTo(LockOptions.MIN_TTL) > 0) ? remaining : LockOptions.MIN_TTL;
 	}
 
 	/**
@@ -92,7 +114,7 @@ record LeaseDefinition(String key, LockKind kind, int limit, Duration ttl, LockO
 
 	/** Returns whether both definitions would send the same commands to the store. */
 	boolean canShareGrant(LeaseDefinition other) {
-		return this.ttl.equals(other.ttl) && this.minHold.equals(other.minHold)
+		return this.ttl.equals(other.ttl) && this.minHold.equals(other.minHold) && this.fixedTerm == other.fixedTerm
 				&& Objects.equals(this.metadata, other.metadata);
 	}
 
@@ -117,7 +139,7 @@ record LeaseDefinition(String key, LockKind kind, int limit, Duration ttl, LockO
 		return Math.max(0, validityNanos() - validityNanos(grantedTtl));
 	}
 
-	private static long validityNanos(Duration ttl) {
+	static long validityNanos(Duration ttl) {
 		return ttl.toNanos() / 10 * 9;
 	}
 
