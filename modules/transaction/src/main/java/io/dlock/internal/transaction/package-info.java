@@ -20,6 +20,8 @@
  * <ol>
  * <li>Before it begins, or when it acquires a lock, the fence prepares each new lease, so
  * that the transaction cannot miss a commit of the previous holder.
+ * <li>If dlock rejects a lock, the commit fails too, because the application may catch
+ * the exception. A timeout is an ordinary result, which the application may handle.
  * <li>Before a savepoint, the leases are checked if the registry has lost any lease since
  * the last such check. A batch must stop after a loss, but checking every lease for every
  * item would take quadratic time.

@@ -102,11 +102,12 @@ class SharedLockTransactionTests {
 
 	@Test
 	void readLockIsHeldUntilCommitAndCannotBeUpgradedBefore() {
-		this.one.write(() -> {
+		assertThatIllegalStateException().isThrownBy(() -> this.one.write(() -> {
 			this.one.readLock.call(() -> "done");
 			assertThat(this.two.locks.holder("key")).isPresent();
 			assertThatIllegalStateException().isThrownBy(this.one.writeLock::lock);
-		});
+		})).withMessageContaining("holds the read lock");
+		assertThat(entries()).as("the caught rejection fails the commit").isZero();
 		assertThat(this.two.locks.holder("key")).isEmpty();
 	}
 

@@ -1,6 +1,11 @@
 package io.dlock.internal.transaction;
 
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Statement;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 import javax.sql.DataSource;
@@ -15,6 +20,7 @@ import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.application.TestApplication;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.apache.ibatis.annotations.Select;
 import org.apache.ibatis.annotations.Update;
 import org.apache.ibatis.session.SqlSessionFactory;
@@ -22,6 +28,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.AfterParameterizedClassInvocation;
 import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
 import org.junit.jupiter.params.Parameter;
@@ -31,8 +38,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.mybatis.spring.SqlSessionFactoryBean;
 import org.mybatis.spring.SqlSessionTemplate;
 
+import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.Propagation;
@@ -40,6 +53,7 @@ import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 /**
@@ -50,6 +64,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 @ParameterizedClass(name = "{0}")
 @ValueSource(strings = { "mariadb", "mysql" })
 @EnabledIf(value = "io.dlock.testing.RedisServer#isInstalled", disabledReason = RedisServer.NOT_INSTALLED)
+@ExtendWith(OutputCaptureExtension.class)
 class LateLockTests {
 
 	private static RedisServer redis;
@@ -99,9 +114,108 @@ class LateLockTests {
 		assertThatIllegalStateException()
 			.isThrownBy(() -> afterStaleRead(transaction(), () -> teller().run(this::deposit)))
 			.withMessageContainingAll("'account'", "outermost", "READ_COMMITTED", "transaction-isolation",
-					"accepts the snapshot")
+					"accepts the snapshot", "repeat under the lock")
 			.withNoCause();
 		assertThat(balance()).isEqualTo(100);
+	}
+
+	@Test
+	void caughtRejectionFailsTransaction() {
+		assertThatIllegalStateException().isThrownBy(() -> transaction().executeWithoutResult((status) -> {
+			deposit();
+			assertThatIllegalStateException().isThrownBy(() -> teller().run(this::deposit));
+		})).withMessageContaining("already executed");
+		assertThat(balance()).isZero();
+	}
+
+	@Test
+	void unlockInFinallyBlockDoesNotHideRejection() {
+		DistributedLock lock = lock("account");
+		assertThatIllegalStateException().isThrownBy(() -> afterStaleRead(transaction(), () -> {
+			try {
+				lock.lock();
+			}
+			finally {
+				lock.unlock();
+			}
+		})).withMessageContaining("already executed");
+		assertThatExceptionOfType(IllegalMonitorStateException.class).isThrownBy(lock::unlock);
+	}
+
+	@Test
+	void lockInTimeIsCheckedWithOneRequest() {
+		List<String> requests = new ArrayList<>();
+		TransactionTemplate transaction = observedTransaction(requests::add);
+		transaction.executeWithoutResult((status) -> lock("account").run(this::read));
+		transaction.executeWithoutResult((status) -> {
+			requests.clear();
+			lock("account")
+				.run(() -> assertThat(requests).filteredOn((sql) -> !sql.contains("IS_FREE_LOCK")).hasSize(1));
+		});
+	}
+
+	/** Simulates Druid's firewall. */
+	@Test
+	void lateLockIsRejectedIfSetTransactionIsDenied() {
+		TransactionTemplate transaction = observedTransaction(deny("SET TRANSACTION"));
+		assertThatIllegalStateException().isThrownBy(() -> transaction.executeWithoutResult((status) -> {
+			new JdbcTemplate(dataSource(transaction)).execute("SELECT * FROM account");
+			lock("account").run(this::read);
+		})).withMessageContaining("already executed");
+	}
+
+	@Test
+	void lockIsRejectedIfItCannotBeChecked() {
+		TransactionTemplate transaction = observedTransaction(deny("SET"));
+		assertThatIllegalStateException()
+			.isThrownBy(() -> transaction.executeWithoutResult((status) -> lock("account").run(this::read)))
+			.withMessageContaining("sql injection violation");
+	}
+
+	/** Drivers and pools would log each error. */
+	@Test
+	void poolAtReadCommittedIsCheckedOnce() {
+		List<String> requests = new ArrayList<>();
+		try (ConfigurableApplicationContext started = start(
+				"spring.datasource.hikari.transaction-isolation=TRANSACTION_READ_COMMITTED")) {
+			this.context = started;
+			TransactionTemplate transaction = observedTransaction(requests::add);
+			for (int i = 0; i < 3; i++) {
+				transaction.executeWithoutResult((status) -> {
+					new JdbcTemplate(dataSource(transaction)).execute("SELECT * FROM account");
+					lock("account").run(this::read);
+				});
+			}
+		}
+		assertThat(requests).filteredOn((sql) -> sql.contains("_read_only =")).hasSize(1);
+	}
+
+	@Test
+	void readOnlyPoolStaysReadOnly() {
+		try (ConfigurableApplicationContext started = start(
+				"spring.datasource.hikari.connection-init-sql=SET SESSION TRANSACTION READ ONLY")) {
+			this.context = started;
+			assertThatExceptionOfType(DataAccessException.class)
+				.isThrownBy(() -> transaction().executeWithoutResult((status) -> teller().run(this::deposit)));
+		}
+		assertThat(balance()).isZero();
+	}
+
+	@Test
+	void logPolicyReportsEachSiteOnce(CapturedOutput output) {
+		try (ConfigurableApplicationContext started = start("dlock.fence.late-locks=log")) {
+			this.context = started;
+			for (int i = 0; i < 3; i++) {
+				String key = "account:" + i;
+				transaction().executeWithoutResult((status) -> {
+					deposit();
+					depositUnderLock(key);
+					depositUnderLock(key + ":fee");
+				});
+			}
+		}
+		assertThat(balance()).isEqualTo(9);
+		assertThat(output.getAll().lines()).filteredOn((line) -> line.contains("Accepted a late lock")).hasSize(2);
 	}
 
 	@Test
@@ -224,6 +338,47 @@ class LateLockTests {
 		});
 	}
 
+	private void depositUnderLock(String key) {
+		lock(key).run(this::deposit);
+	}
+
+	private static Observer deny(String prefix) {
+		return (sql) -> {
+			if (sql.startsWith(prefix)) {
+				throw new SQLException("sql injection violation");
+			}
+		};
+	}
+
+	/** Reports each statement, and each call for which a driver may send one. */
+	private TransactionTemplate observedTransaction(Observer observer) {
+		DataSourceTransactionManager manager = new DataSourceTransactionManager(
+				observe(this.context.getBean(DataSource.class), DataSource.class, observer));
+		this.context.getBean(SpringTransactionBinding.class).register(manager);
+		return new TransactionTemplate(manager);
+	}
+
+	private static <T> T observe(T target, Class<T> type, Observer observer) {
+		return type.cast(ProxyFactory.getProxy(type, (MethodInterceptor) (call) -> {
+			String name = call.getMethod().getName();
+			if (name.startsWith("execute") || name.equals("getTransactionIsolation") || name.equals("isReadOnly")) {
+				observer.accept(name.startsWith("execute") ? (String) call.getArguments()[0] : name);
+			}
+			return switch (AopUtils.invokeJoinpointUsingReflection(target, call.getMethod(), call.getArguments())) {
+				case Connection connection when name.equals("getConnection") ->
+					observe(connection, Connection.class, observer);
+				case Statement statement when name.equals("createStatement") ->
+					observe(statement, Statement.class, observer);
+				case null -> null;
+				case Object result -> result;
+			};
+		}));
+	}
+
+	private static DataSource dataSource(TransactionTemplate transaction) {
+		return ((DataSourceTransactionManager) transaction.getTransactionManager()).getDataSource();
+	}
+
 	private int read() {
 		return jdbc().queryForObject("SELECT balance FROM account", Integer.class);
 	}
@@ -254,6 +409,12 @@ class LateLockTests {
 
 	private Teller teller() {
 		return this.context.getBean(Teller.class);
+	}
+
+	private interface Observer {
+
+		void accept(String request) throws SQLException;
+
 	}
 
 	static class Teller {

@@ -1,0 +1,116 @@
+package io.dlock.internal.transaction;
+
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.WeakHashMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+import io.dlock.internal.core.TransactionalLease;
+import io.dlock.internal.fence.Snapshots;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+import org.springframework.transaction.support.ResourceTransactionManager;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
+
+/**
+ * Rejects or logs a lock that is younger than the {@linkplain Snapshots snapshot} of a
+ * transaction that it should protect. This class is thread-safe.
+ */
+final class LateLockCheck {
+
+	private static final Logger logger = LoggerFactory.getLogger(LateLockCheck.class);
+
+	private static final boolean JPA_PRESENT = Stream
+		.of("jakarta.persistence.EntityManager", "org.springframework.orm.jpa.JpaTransactionManager")
+		.allMatch((name) -> ClassUtils.isPresent(name, LateLockCheck.class.getClassLoader()));
+
+	private final FenceSelection fences;
+
+	/** For each entity manager's holder, the leases that its snapshot precedes. */
+	private final Map<Object, Map<TransactionalLease, RuntimeException>> inherited = Collections
+		.synchronizedMap(new WeakHashMap<>());
+
+	private final Set<Site> loggedSites = ConcurrentHashMap.newKeySet();
+
+	private volatile LateLockPolicy policy = LateLockPolicy.REJECT;
+
+	LateLockCheck(FenceSelection fences) {
+		this.fences = fences;
+	}
+
+	void setPolicy(LateLockPolicy policy) {
+		this.policy = policy;
+	}
+
+	/** Checks a lock that is about to join the current transaction. */
+	void beforeJoin(String key, Object manager) {
+		if (this.policy != LateLockPolicy.ALLOW) {
+			report(Snapshots.checkTransaction(key, manager, this.fences.tables()));
+		}
+	}
+
+	/**
+	 * Checks new leases against the entity managers that are between two transactions.
+	 * The result matters only if one of them begins a transaction under these leases.
+	 */
+	void beforeUse(List<TransactionalLease> leases) {
+		if (JPA_PRESENT && this.policy != LateLockPolicy.ALLOW) {
+			LoadedEntities.forEachIdleConnection((factory, connection) -> {
+				RuntimeException rejection = Snapshots.checkNextTransaction(leases.getFirst().key(), factory,
+						connection);
+				if (rejection != null) {
+					var late = this.inherited.computeIfAbsent(TransactionSynchronizationManager.getResource(factory),
+							(_) -> new WeakHashMap<>());
+					leases.forEach((lease) -> late.put(lease, rejection));
+				}
+			});
+		}
+	}
+
+	/** Rejects a transaction that would inherit a snapshot from before its leases. */
+	void beforeBegin(Object manager, Set<TransactionalLease> leases) {
+		if (manager instanceof ResourceTransactionManager resources) {
+			Object holder = TransactionSynchronizationManager.getResource(resources.getResourceFactory());
+			Map<TransactionalLease, RuntimeException> late = (holder != null) ? this.inherited.get(holder) : null;
+			if (late != null) {
+				leases.forEach((lease) -> report(late.get(lease)));
+			}
+		}
+	}
+
+	private void report(@Nullable RuntimeException rejection) {
+		if (rejection == null) {
+			return;
+		}
+		if (this.policy == LateLockPolicy.REJECT) {
+			throw rejection;
+		}
+		if (this.loggedSites.add(Site.of(rejection))) {
+			logger.warn("Accepted a late lock because dlock.fence.late-locks=log. This site is not logged again",
+					rejection);
+		}
+	}
+
+	/**
+	 * The calls from a transactional method to its lock. The innermost one alone would be
+	 * the same for all users of a helper method.
+	 */
+	private record Site(@Nullable String transaction, Set<StackTraceElement> calls) {
+
+		static Site of(RuntimeException rejection) {
+			return new Site(TransactionSynchronizationManager.getCurrentTransactionName(),
+					Stream.of(rejection.getStackTrace())
+						.takeWhile((call) -> !call.getClassName().startsWith("org.springframework.transaction."))
+						.collect(Collectors.toSet()));
+		}
+
+	}
+
+}
