@@ -123,7 +123,7 @@ class DlockShedLockAutoConfigurationTests {
 			InMemoryLocks locks = context.getBean(InMemoryLocks.class);
 			LockConfiguration lock = new LockConfiguration(Instant.now(), "report", Duration.ofSeconds(atMost),
 					Duration.ZERO);
-			context.getBean(LockProvider.class).lock(lock).orElseThrow();
+			assertThat(context.getBean(LockProvider.class).lock(lock)).isPresent();
 			locks.advance(Duration.ofSeconds(elapsed));
 			assertThat(locks.registry().holder("report").orElseThrow().remaining())
 				.isLessThan(Duration.ofSeconds(atMost - elapsed + 2));

@@ -33,6 +33,10 @@ class TestTransactionListenerTests {
 
 	@Test
 	void lockDoesNotJoinTestTransaction() {
+		assertLockIsReleasedImmediately();
+	}
+
+	private void assertLockIsReleasedImmediately() {
 		assertThat(TestTransaction.isActive()).isTrue();
 		this.locks.obtain("coupon").call(() -> "redeemed");
 		assertThat(this.locks.holder("coupon")).isEmpty();
@@ -43,7 +47,7 @@ class TestTransactionListenerTests {
 
 		@Test
 		void lockDoesNotJoinTestTransaction() {
-			TestTransactionListenerTests.this.lockDoesNotJoinTestTransaction();
+			assertLockIsReleasedImmediately();
 		}
 
 	}
