@@ -6,7 +6,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 import io.dlock.internal.core.TransactionalLease;
@@ -15,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
+import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.support.ResourceTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
@@ -30,6 +30,9 @@ final class LateLockCheck {
 	private static final boolean JPA_PRESENT = Stream
 		.of("jakarta.persistence.EntityManager", "org.springframework.orm.jpa.JpaTransactionManager")
 		.allMatch((name) -> ClassUtils.isPresent(name, LateLockCheck.class.getClassLoader()));
+
+	/** Bounds the memory for keys that have no constant prefix. */
+	private static final int MAX_SITES = 10_000;
 
 	private final FenceSelection fences;
 
@@ -52,7 +55,8 @@ final class LateLockCheck {
 	/** Checks a lock that is about to join the current transaction. */
 	void beforeJoin(String key, Object manager) {
 		if (this.policy != LateLockPolicy.ALLOW) {
-			report(Snapshots.checkTransaction(key, manager, this.fences.tables()));
+			report(TransactionSynchronizationManager.getCurrentTransactionName(), key,
+					Snapshots.checkTransaction(key, manager, this.fences.tables()));
 		}
 	}
 
@@ -75,40 +79,42 @@ final class LateLockCheck {
 	}
 
 	/** Rejects a transaction that would inherit a snapshot from before its leases. */
-	void beforeBegin(Object manager, Set<TransactionalLease> leases) {
+	void beforeBegin(Object manager, TransactionExecution transaction, Set<TransactionalLease> leases) {
 		if (manager instanceof ResourceTransactionManager resources) {
 			Object holder = TransactionSynchronizationManager.getResource(resources.getResourceFactory());
 			Map<TransactionalLease, RuntimeException> late = (holder != null) ? this.inherited.get(holder) : null;
 			if (late != null) {
-				leases.forEach((lease) -> report(late.get(lease)));
+				leases.forEach((lease) -> report(transaction.getTransactionName(), lease.key(), late.get(lease)));
 			}
 		}
 	}
 
-	private void report(@Nullable RuntimeException rejection) {
+	private void report(@Nullable String transaction, String key, @Nullable RuntimeException rejection) {
 		if (rejection == null) {
 			return;
 		}
 		if (this.policy == LateLockPolicy.REJECT) {
 			throw rejection;
 		}
-		if (this.loggedSites.add(Site.of(rejection))) {
+		if (this.loggedSites.size() > MAX_SITES) {
+			this.loggedSites.clear();
+		}
+		if (this.loggedSites.add(Site.of(transaction, key))) {
 			logger.warn("Accepted a late lock because dlock.fence.late-locks=log. This site is not logged again",
 					rejection);
 		}
 	}
 
 	/**
-	 * The calls from a transactional method to its lock. The innermost one alone would be
-	 * the same for all users of a helper method.
+	 * A transactional method and a kind of key, such as {@code shop:order:} for
+	 * {@code shop:order:42}.
 	 */
-	private record Site(@Nullable String transaction, Set<StackTraceElement> calls) {
+	private record Site(@Nullable String transaction, String keyPrefix) {
 
-		static Site of(RuntimeException rejection) {
-			return new Site(TransactionSynchronizationManager.getCurrentTransactionName(),
-					Stream.of(rejection.getStackTrace())
-						.takeWhile((call) -> !call.getClassName().startsWith("org.springframework.transaction."))
-						.collect(Collectors.toSet()));
+		static Site of(@Nullable String transaction, String key) {
+			// Drops the first word that contains a digit, or else the last of several.
+			String prefix = key.replaceFirst("(?s)\\p{Alnum}*\\d.*", "");
+			return new Site(transaction, prefix.equals(key) ? key.replaceFirst(":[^:]*$", ":") : prefix);
 		}
 
 	}

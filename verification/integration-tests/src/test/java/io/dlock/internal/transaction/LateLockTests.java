@@ -206,16 +206,17 @@ class LateLockTests {
 		try (ConfigurableApplicationContext started = start("dlock.fence.late-locks=log")) {
 			this.context = started;
 			for (int i = 0; i < 3; i++) {
-				String key = "account:" + i;
-				transaction().executeWithoutResult((status) -> {
+				List<String> keys = List.of("shop:order:e" + i + "-f", "shop:user:" + "abc".charAt(i));
+				TransactionTemplate transaction = transaction();
+				transaction.setName((i == 0) ? "pay" : "refund");
+				transaction.executeWithoutResult((status) -> {
 					deposit();
-					depositUnderLock(key);
-					depositUnderLock(key + ":fee");
+					keys.forEach((key) -> lock(key).run(this::deposit));
 				});
 			}
 		}
 		assertThat(balance()).isEqualTo(9);
-		assertThat(output.getAll().lines()).filteredOn((line) -> line.contains("Accepted a late lock")).hasSize(2);
+		assertThat(output.getAll().lines()).filteredOn((line) -> line.contains("Accepted a late lock")).hasSize(4);
 	}
 
 	@Test
@@ -336,10 +337,6 @@ class LateLockTests {
 				.join();
 			work.run();
 		});
-	}
-
-	private void depositUnderLock(String key) {
-		lock(key).run(this::deposit);
 	}
 
 	private static Observer deny(String prefix) {

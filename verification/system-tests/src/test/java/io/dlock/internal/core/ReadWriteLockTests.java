@@ -80,6 +80,9 @@ class ReadWriteLockTests extends TwoInstancesTestSupport {
 			assertThatIllegalStateException().isThrownBy(this.lock::acquireAsync);
 			assertThatIllegalStateException().isThrownBy(() -> this.registry.acquireAll(TIMEOUT, "a"));
 
+			// A finally block must not hide the cause.
+			assertThatIllegalStateException().isThrownBy(this.lock::unlock)
+				.withMessageContaining("holds the read lock");
 			assertThatExceptionOfType(IllegalMonitorStateException.class).isThrownBy(this.lock::unlock);
 			assertThatExceptionOfType(IllegalMonitorStateException.class).isThrownBy(this.lock::currentLease);
 			assertThat(holders()).isOne();
