@@ -79,7 +79,7 @@ public final class Comparison implements AutoCloseable {
 	 */
 	public static void main(String[] args) throws Exception {
 		Assert.isTrue(args.length > 2, "Usage: redis|sentinel|cluster|jdbc postgres|mariadb|mysql "
-				+ "interfaces|threads|handover|fencing|large|jpa|entities...");
+				+ "interfaces|threads|handover|fencing|large|jpa|entities|r2dbc...");
 		try (DatabaseDeployment database = new DatabaseDeployment(args[1], DELAY_MICROS);
 				Deployment redis = args[0].equals("jdbc") ? null : startRedis(args[0]);
 				Comparison comparison = new Comparison((redis != null) ? redis : database, database)) {
@@ -95,6 +95,7 @@ public final class Comparison implements AutoCloseable {
 					case "large" -> comparison.compareFencing(false, READ_COMMITTED, MAX_KEYS);
 					case "jpa" -> comparison.compareFencing(true, READ_COMMITTED, 1, 23, 170);
 					case "entities" -> comparison.compareLoadedEntities(1, 50, ACCOUNTS);
+					case "r2dbc" -> comparison.compareR2dbc();
 					default -> throw new IllegalArgumentException("Unknown section '" + section + "'");
 				}
 				comparison.close();
@@ -248,6 +249,21 @@ public final class Comparison implements AutoCloseable {
 		}
 	}
 
+	/** One thread runs an R2DBC transaction, under a new key each time. */
+	private void compareR2dbc() throws Exception {
+		Table table = new Table("R2DBC transaction", 1, Duration.ofMillis(150));
+		R2dbcApplication.Service fenced = startR2dbc(Map.of());
+		R2dbcApplication.Service unfenced = startR2dbc(Map.of("dlock.fence.advisory-locks", false));
+		table.add("No lock", (thread) -> fenced.withoutLock(thread).block());
+		table.add("@WithLock", (thread) -> fenced.withLock(newKey(), thread).block());
+		table.add("@WithLock without fencing", (thread) -> unfenced.withLock(newKey(), thread).block());
+		run(table);
+	}
+
+	private R2dbcApplication.Service startR2dbc(Map<String, Object> settings) {
+		return startContext(R2dbcApplication.class, false, settings).getBean(R2dbcApplication.Service.class);
+	}
+
 	private void run(Table table) throws Exception {
 		table.run(this.store, this.database, ROUNDS, ROUNDS);
 	}
@@ -266,6 +282,11 @@ public final class Comparison implements AutoCloseable {
 	}
 
 	private Instance start(Class<?> source, boolean jpa, Map<String, Object> settings) {
+		ConfigurableApplicationContext context = startContext(source, jpa, settings);
+		return new Instance(context, context.getBean("transaction", IntConsumer.class));
+	}
+
+	private ConfigurableApplicationContext startContext(Class<?> source, boolean jpa, Map<String, Object> settings) {
 		ConfigurableApplicationContext context = new ApplicationBuilder(source).with(this.database.properties())
 			.with(this.store.properties())
 			.with(Map.of("benchmark.name", this.ids.getAndIncrement()))
@@ -273,7 +294,7 @@ public final class Comparison implements AutoCloseable {
 			.withJpa(jpa)
 			.start();
 		this.cleanup.push(context::close);
-		return new Instance(context, context.getBean("transaction", IntConsumer.class));
+		return context;
 	}
 
 	private Map<String, LockClient> connectPeers() {

@@ -121,7 +121,7 @@ public final class LockedSubscription<T> {
 	public static <T> Flux<T> holding(Admission admission, Executor starter, LockedWork.Factory<T> factory) {
 		return Flux.create((sink) -> {
 			LockedSubscription<T> subscription = new LockedSubscription<>(sink, false, factory);
-			starter.execute(() -> subscription.start(admission, subscription.pinEnclosing()));
+			starter.execute(() -> subscription.start(admission, subscription.pinEnclosing(), false));
 		});
 	}
 
@@ -141,10 +141,7 @@ public final class LockedSubscription<T> {
 				admission.releaseAsync();
 				return;
 			}
-			if (this.transaction != null && request.untilCommit()) {
-				this.transaction.hold(admission.leases());
-			}
-			start(admission, enclosing);
+			start(admission, enclosing, request.untilCommit());
 		});
 	}
 
@@ -173,9 +170,12 @@ public final class LockedSubscription<T> {
 				(this.blockingCaller != null) ? this.blockingCaller.job() : null);
 	}
 
-	private void start(Admission admission, CallContext enclosing) {
+	private void start(Admission admission, CallContext enclosing, boolean untilCommit) {
 		LockedWork<T> work;
 		try {
+			if (this.transaction != null && untilCommit) {
+				this.transaction.join(admission.leases());
+			}
 			work = this.factory.create(enclosing, admission, this.sink.contextView());
 		}
 		catch (RuntimeException | Error ex) {

@@ -10,6 +10,9 @@
  * subscriber, decides what a cancellation does, and releases them.
  * <li>{@link io.dlock.internal.reactive.ReactiveTransactionLeases} keeps them until a
  * reactive transaction completes.
+ * <li>{@link io.dlock.internal.reactive.R2dbcTransaction} verifies and fences a commit on
+ * R2DBC. It sees the statements of its connection, because the transaction manager
+ * obtains that from an {@link io.dlock.internal.reactive.ObservedConnectionFactory}.
  * </ol>
  * <p>
  * The Reactor context takes the place of the thread: it carries the {@code CallContext},
@@ -20,9 +23,9 @@
  * subscription. The innermost one runs inside the method's own transaction, which keeps
  * committing after a cancellation, and hands the leases to it.
  * <p>
- * A cancelled reactive transaction can commit partially. After a transaction has lost a
- * lease, its subscription therefore continues for as long as the lock cannot pass to
- * another holder, and the commit check then rolls it back. A transaction releases its
+ * Without R2DBC, a cancelled transaction can commit partially. After a transaction has
+ * lost a lease, its subscription therefore continues for as long as the lock cannot pass
+ * to another holder, and the commit check then rolls it back. A transaction releases its
  * locks before its {@code afterCommit()} callbacks, because Spring skips the remaining
  * callbacks after a failure there.
  */

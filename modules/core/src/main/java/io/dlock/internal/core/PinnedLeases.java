@@ -6,6 +6,7 @@ import java.util.Collection;
 import java.util.List;
 
 import io.dlock.Lease;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps locks held for work that is not bound to a thread, by opening additional
@@ -30,6 +31,11 @@ public final class PinnedLeases {
 			}
 		}
 		return new DefaultLeaseGroup(pinned);
+	}
+
+	/** Returns the lease behind a handle, even a closed one, or null for other leases. */
+	public static @Nullable TransactionalLease unwrap(Lease lease) {
+		return (lease instanceof LeaseHandle handle) ? handle.lease() : null;
 	}
 
 	/**

@@ -7,6 +7,7 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.List;
 import java.util.stream.Collectors;
+import java.util.stream.Gatherers;
 
 /**
  * PostgreSQL's advisory locks. All locks and settings are local to the transaction, so
@@ -118,6 +119,30 @@ final class PostgresAdvisoryLocks implements AdvisoryLocks {
 		else {
 			query(connection, LOCK.formatted("pg_advisory_xact_lock"), KEEP, idleMillis, array(prefixIds(keys)));
 		}
+	}
+
+	@Override
+	public List<String> awaitSql(List<String> keys, boolean inTransaction) {
+		return keys.stream()
+			.gather(Gatherers.windowFixed(BLOCK_SIZE))
+			.map((block) -> inline("SET LOCAL lock_timeout = ?; " + AWAIT, WAIT_SECONDS + "s",
+					array(AdvisoryLocks.ids(block)), array(prefixIds(block))))
+			.map((sql) -> inTransaction ? "SAVEPOINT dlock_commit; " + sql + "; " + UNDO : sql)
+			.toList();
+	}
+
+	/** Reserves no room, so a large commit always locks the prefixes. */
+	@Override
+	public String lockSql(List<String> keys, long idleSeconds) {
+		boolean small = keys.size() <= BLOCK_SIZE;
+		return inline(LOCK.formatted(small ? "pg_advisory_xact_lock_shared" : "pg_advisory_xact_lock"),
+				Math.min(1000 * idleSeconds, Integer.MAX_VALUE),
+				array(small ? AdvisoryLocks.ids(keys) : prefixIds(keys)));
+	}
+
+	/** The values contain no text of the user. */
+	private static String inline(String sql, Object... values) {
+		return sql.replace("?", "'%s'").formatted(values);
 	}
 
 	private static boolean reserve(Connection connection, int lockCount) throws SQLException {

@@ -40,7 +40,7 @@ final class LateLockCheck {
 	private final Map<Object, Map<TransactionalLease, RuntimeException>> inherited = Collections
 		.synchronizedMap(new WeakHashMap<>());
 
-	private final Set<Site> loggedSites = ConcurrentHashMap.newKeySet();
+	private final Set<LateLockSite> loggedSites = ConcurrentHashMap.newKeySet();
 
 	private volatile LateLockPolicy policy = LateLockPolicy.REJECT;
 
@@ -99,24 +99,10 @@ final class LateLockCheck {
 		if (this.loggedSites.size() > MAX_SITES) {
 			this.loggedSites.clear();
 		}
-		if (this.loggedSites.add(Site.of(transaction, key))) {
+		if (this.loggedSites.add(LateLockSite.of(transaction, key))) {
 			logger.warn("Accepted a late lock because dlock.fence.late-locks=log. This site is not logged again",
 					rejection);
 		}
-	}
-
-	/**
-	 * A transactional method and a kind of key, such as {@code shop:order:} for
-	 * {@code shop:order:42}.
-	 */
-	private record Site(@Nullable String transaction, String keyPrefix) {
-
-		static Site of(@Nullable String transaction, String key) {
-			// Drops the first word that contains a digit, or else the last of several.
-			String prefix = key.replaceFirst("(?s)\\p{Alnum}*\\d.*", "");
-			return new Site(transaction, prefix.equals(key) ? key.replaceFirst(":[^:]*$", ":") : prefix);
-		}
-
 	}
 
 }

@@ -1,0 +1,117 @@
+package io.dlock.internal.reactive;
+
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.lang.reflect.Proxy;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+
+import io.dlock.Lease;
+import io.dlock.internal.core.CallContext;
+import io.r2dbc.spi.Batch;
+import io.r2dbc.spi.Connection;
+import io.r2dbc.spi.ConnectionFactory;
+import io.r2dbc.spi.Statement;
+import io.r2dbc.spi.TransactionDefinition;
+import io.r2dbc.spi.Wrapped;
+import org.jspecify.annotations.Nullable;
+import org.reactivestreams.Publisher;
+import reactor.core.publisher.Mono;
+
+import org.springframework.aop.support.AopUtils;
+import org.springframework.core.InfrastructureProxy;
+import org.springframework.core.NativeDetector;
+import org.springframework.r2dbc.connection.DelegatingConnectionFactory;
+import org.springframework.transaction.reactive.TransactionContext;
+import org.springframework.util.ClassUtils;
+
+/**
+ * Gives a transaction manager connections that report to an {@link R2dbcTransaction}.
+ * Spring binds such a connection under the application's own factory, so every client of
+ * that factory uses it within the transaction.
+ */
+final class ObservedConnectionFactory extends DelegatingConnectionFactory implements InfrastructureProxy {
+
+	private final R2dbcFence fence;
+
+	ObservedConnectionFactory(ConnectionFactory target, R2dbcFence fence) {
+		super(target);
+		this.fence = fence;
+	}
+
+	@Override
+	public Object getWrappedObject() {
+		return (unwrap() instanceof InfrastructureProxy proxy) ? proxy.getWrappedObject() : unwrap();
+	}
+
+	@Override
+	public Mono<? extends Connection> create() {
+		return Mono.deferContextual((subscriber) -> {
+			TransactionContext context = subscriber.getOrDefault(TransactionContext.class, null);
+			// Spring suspends all synchronizations before it begins a transaction.
+			if (context == null || context.getSynchronizations() != null) {
+				return super.create();
+			}
+			List<Lease> leases = Stream.of(SubscriberContext.call(subscriber), CallContext.current())
+				.filter(Objects::nonNull)
+				.flatMap((call) -> call.allLeases().stream())
+				.toList();
+			return super.create().doOnCancel(() -> R2dbcTransaction.abandonSuspended(context))
+				.map((target) -> observe(Connection.class, target,
+						new R2dbcTransaction(target, this.fence, context, leases)));
+		});
+	}
+
+	/** Keeps the driver's own interfaces, except in a native image, which lacks hints. */
+	private static <T> T observe(Class<T> type, Object target, R2dbcTransaction transaction) {
+		Class<?>[] interfaces = (NativeDetector.inNativeImage() ? Stream.of(type, Wrapped.class)
+				: Stream.of(ClassUtils.getAllInterfaces(target)))
+			.filter((each) -> each.isInstance(target) && Modifier.isPublic(each.getModifiers()))
+			.toArray(Class<?>[]::new);
+		return type.cast(Proxy.newProxyInstance(target.getClass().getClassLoader(), interfaces,
+				new Handler(target, transaction)));
+	}
+
+	/** Intercepts the calls of a connection, a statement or a batch. */
+	private record Handler(Object target, R2dbcTransaction transaction) implements InvocationHandler {
+
+		@Override
+		@SuppressWarnings("ReferenceEquality") // A proxy stands for one object.
+		public @Nullable Object invoke(Object proxy, Method method, @Nullable Object[] arguments) throws Throwable {
+			if (method.getName().equals("equals")) {
+				return proxy == arguments[0];
+			}
+			if (this.target instanceof Connection connection) {
+				Mono<Void> intercepted = switch (method.getName()) {
+					case "beginTransaction" ->
+						(arguments != null && arguments[0] instanceof TransactionDefinition definition)
+								? this.transaction.begin(definition) : null;
+					case "commitTransaction" -> this.transaction.commit(connection::commitTransaction);
+					// This is how Spring commits after a callback's checked exception.
+					case "setAutoCommit" -> Boolean.TRUE.equals(arguments[0])
+							? this.transaction.commit(() -> connection.setAutoCommit(true)) : null;
+					case "rollbackTransaction" -> this.transaction.rollback();
+					case "close" -> this.transaction.close();
+					default -> null;
+				};
+				if (intercepted != null) {
+					return intercepted;
+				}
+			}
+			return switch (AopUtils.invokeJoinpointUsingReflection(this.target, method, arguments)) {
+				case Object result when result == this.target && method.getReturnType().isInterface() -> proxy;
+				case Statement statement when this.target instanceof Connection ->
+					observe(Statement.class, statement, this.transaction);
+				case Batch batch when this.target instanceof Connection ->
+					observe(Batch.class, batch, this.transaction);
+				case Publisher<?> results when method.getName().equals("execute") -> this.transaction.execute(results);
+				case Object result -> result;
+				case null -> null;
+			};
+		}
+
+	}
+
+}
