@@ -53,7 +53,7 @@ final class Documentation {
 		Stream<Path> others = Stream
 			.of("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "verification/README.md",
 					"verification/benchmarks/README.md", "verification/model/README.md", "verification/races/README.md",
-					"sample-app/README.md", "demo/README.md")
+					"verification/stacks/README.md", "sample-app/README.md", "demo/README.md")
 			.map(ROOT::resolve);
 		return Stream.concat(others, pagesIn(ROOT.resolve("docs")).stream()).toList();
 	}

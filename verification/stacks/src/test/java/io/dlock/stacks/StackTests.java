@@ -1,0 +1,160 @@
+package io.dlock.stacks;
+
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+import io.dlock.stacks.scenario.Database;
+import io.dlock.stacks.scenario.Outcome;
+import io.dlock.stacks.scenario.Report;
+import io.dlock.stacks.scenario.Scenario;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * Checks the rows that the scenarios leave on each of the {@link Stacks}. The same
+ * application without dlock is the control.
+ */
+@ParameterizedClass(name = "{0} on {1}")
+@MethodSource("stacks")
+@ExtendWith(StackLauncher.Resolver.class)
+class StackTests {
+
+	private final Stack stack;
+
+	private final Database database;
+
+	private Report report;
+
+	/** Surefire identifies an invocation only by its number. */
+	@RegisterExtension
+	final TestExecutionExceptionHandler stackInMessage;
+
+	StackTests(Stack stack, Database database) {
+		this.stack = stack;
+		this.database = database;
+		this.stackInMessage = (_, failure) -> {
+			throw new AssertionError("%s on %s: %s".formatted(stack, database, failure.getMessage()), failure);
+		};
+	}
+
+	static Stream<Arguments> stacks() {
+		return StackLauncher.select(Stacks.ALL)
+			.stream()
+			.flatMap((stack) -> stack.databases().stream().map((database) -> Arguments.of(stack, database)));
+	}
+
+	@BeforeAll
+	static void submitStacks(StackLauncher launcher) {
+		StackLauncher.select(Stacks.ALL).forEach((stack) -> launcher.submit(stack, List.of(Scenario.values()), true));
+	}
+
+	@BeforeEach
+	@Timeout(value = 15, unit = TimeUnit.MINUTES)
+	void awaitReport(StackLauncher launcher) throws Exception {
+		this.report = launcher.report(this.stack, this.database);
+	}
+
+	@Test
+	void correctApplicationIsUnchanged() {
+		Outcome outcome = this.report.locked(Scenario.ONE_THREAD);
+		assertThat(outcome.failures()).singleElement()
+			.asString()
+			.startsWith(UnsupportedOperationException.class.getName());
+		assertThat(outcome.stored()).isEqualTo(outcome.expected())
+			.isEqualTo(this.report.control(Scenario.ONE_THREAD).stored());
+	}
+
+	@Test
+	void contendedTransfersAreAllKept() {
+		assertThat(this.report.control(Scenario.CONTENTION)).matches((control) -> !control.isBalanced(),
+				"loses updates");
+		Outcome outcome = this.report.locked(Scenario.CONTENTION);
+		assertThat(outcome.failures()).isEmpty();
+		assertThat(outcome.stored()).isEqualTo(outcome.expected());
+	}
+
+	@Test
+	void lateLockIsRightOrCommitsNothingAsDocumented() {
+		assertThat(protection(Scenario.LATE_LOCK_WITH_STALE_READ, Scenario.LATE_LOCK_WITH_STALE_SNAPSHOT,
+				Scenario.LATE_LOCK, Scenario.LATE_LOCK_AFTER_WRITE))
+			.isEqualTo(documented("Read in the transaction"));
+	}
+
+	@Test
+	void readBeforeTransactionIsRightOrCommitsNothingAsDocumented() {
+		assertThat(protection(Scenario.EARLY_READ_WITH_STALE_READ, Scenario.EARLY_READ_WITH_STALE_SNAPSHOT,
+				Scenario.EARLY_READ))
+			.isEqualTo(documented("Read before the transaction"));
+	}
+
+	@Test
+	void batchThatSkipsFailuresCommitsAllItemsOrNone() {
+		assertThat(this.report.control(Scenario.BATCH).failures()).isEmpty();
+		Outcome outcome = this.report.locked(Scenario.BATCH);
+		assertThat(outcome.stored()).isEqualTo(outcome.expected());
+		// The lock of the second item follows a write, so it may be rejected as late.
+		assertThat(outcome.hasFailures()).as("%s", outcome)
+			.isEqualTo(this.report.locked(Scenario.LATE_LOCK_AFTER_WRITE).hasFailures());
+	}
+
+	@Test
+	void delayedCommitIsFencedUnlessDlockHasWarned() {
+		assertThat(this.report.control(Scenario.DELAYED_COMMIT)).matches((control) -> !control.isBalanced(),
+				"loses an update");
+		Outcome outcome = this.report.locked(Scenario.DELAYED_COMMIT);
+		if (!this.report.warned()) {
+			// The first caller learns that its lock was lost, whether or not it has
+			// committed.
+			assertThat(outcome).matches(Outcome::isBalanced, "is balanced");
+			assertThat(outcome.stored().get(2)).as("The source of the next holder in %s", outcome).isEqualTo(-1);
+		}
+		assertThat(this.report.warned() ? "warning" : "fenced").isEqualTo(documented("Delayed commit"));
+	}
+
+	/**
+	 * Describes how dlock treats a statement before the lock, in the words of the
+	 * documentation.
+	 * @param uncontended scenarios with one thread, which are correct without dlock
+	 */
+	private String protection(Scenario staleRead, Scenario staleSnapshot, Scenario... uncontended) {
+		List<Outcome> alone = Stream.of(uncontended).map(this.report::locked).toList();
+		List<Outcome> contended = Stream.of(staleRead, staleSnapshot).map(this.report::locked).toList();
+		assertThat(uncontended)
+			.allSatisfy((scenario) -> assertThat(this.report.control(scenario).failures()).isEmpty());
+		assertThat(alone).allMatch(Outcome::isRight, "is right");
+		assertThat(Stream.concat(alone.stream(), contended.stream())).allSatisfy(StackTests::assertOnlyDlockRejects);
+		if (alone.stream().anyMatch(Outcome::hasFailures)) {
+			// Not every scenario without contention fails: a cache hit is not a
+			// statement.
+			assertThat(contended).allMatch(Outcome::hasFailures, "is rejected").allMatch(Outcome::isRight, "is right");
+			return "rejected";
+		}
+		if (!contended.stream().allMatch(Outcome::isRight)) {
+			return "not protected";
+		}
+		return contended.stream().anyMatch(Outcome::hasFailures) ? "rejected if stale" : "protected";
+	}
+
+	/** The transfers that lock first must succeed, so at most one call fails. */
+	private static void assertOnlyDlockRejects(Outcome outcome) {
+		assertThat(outcome.failures()).hasSizeLessThanOrEqualTo(1)
+			.allSatisfy((failure) -> assertThat(failure)
+				.containsPattern("(StaleLock|IllegalState)Exception: .*\\R\\s+at io\\.dlock\\.internal\\."));
+	}
+
+	private String documented(String column) {
+		return ProtectionTable.cell(this.stack, this.database, column);
+	}
+
+}
