@@ -3,15 +3,19 @@ package io.dlock.stacks;
 import java.util.List;
 
 import io.dlock.stacks.adapter.AtomikosConfiguration;
+import io.dlock.stacks.adapter.DatabaseClientAccounts;
 import io.dlock.stacks.adapter.DynamicDataSourceConfiguration;
 import io.dlock.stacks.adapter.EclipseLinkConfiguration;
 import io.dlock.stacks.adapter.JdbcClientAccounts;
 import io.dlock.stacks.adapter.JooqAccounts;
 import io.dlock.stacks.adapter.JpaAccounts;
 import io.dlock.stacks.adapter.MyBatisPlusAccounts;
+import io.dlock.stacks.adapter.R2dbcConfiguration;
 import io.dlock.stacks.adapter.ShardingSphereConfiguration;
 import io.dlock.stacks.adapter.SpringBatch;
 import io.dlock.stacks.adapter.SpringDataJdbcAccounts;
+import io.dlock.stacks.adapter.SpringDataR2dbcAccounts;
+import io.dlock.stacks.application.ReactiveShop;
 
 /**
  * The stacks on which all scenarios run. Each name is a row of the table in
@@ -71,7 +75,18 @@ final class Stacks {
 			new Stack("EclipseLink without its shared cache, Tomcat JDBC")
 				.libraries("spring-boot-starter-jdbc", "spring-orm", "org.eclipse.persistence.jpa", "tomcat-jdbc")
 				.without("HikariCP")
-				.beans(JpaAccounts.class, EclipseLinkConfiguration.class)
+				.beans(JpaAccounts.class, EclipseLinkConfiguration.class),
+
+			new Stack("R2DBC with `DatabaseClient`")
+				.libraries("spring-boot-starter-r2dbc", "r2dbc-postgresql", "r2dbc-mysql")
+				.shop(ReactiveShop.class)
+				.beans(DatabaseClientAccounts.class, R2dbcConfiguration.class),
+
+			new Stack("Spring Data R2DBC without a pool")
+				.libraries("spring-boot-starter-data-r2dbc", "r2dbc-postgresql", "r2dbc-mysql")
+				.without("r2dbc-pool")
+				.shop(ReactiveShop.class)
+				.beans(SpringDataR2dbcAccounts.class, R2dbcConfiguration.class)
 
 	);
 
