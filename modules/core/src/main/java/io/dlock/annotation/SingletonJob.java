@@ -71,12 +71,12 @@ import org.springframework.core.annotation.AliasFor;
  *
  * <h2>Restrictions</h2>
  * <p>
- * The lock is applied by a proxy, so self-invocation bypasses it. Startup fails if the
- * method is private, static or final, if it has a {@link io.dlock.Lease} or
- * {@link io.dlock.LeaseGroup} parameter or a second lock annotation, or if it returns a
- * non-void primitive or another type that is known to be lazy or asynchronous, such as
- * {@code Stream}. A scheduled job cannot be {@code @Retryable}: use {@link #maxRetries()}
- * instead.
+ * The lock is applied by a proxy. Startup fails if the bean calls the method on
+ * {@code this}, if the method is private, static or final, if it has a
+ * {@link io.dlock.Lease} or {@link io.dlock.LeaseGroup} parameter or a second lock
+ * annotation, or if it returns a non-void primitive or another type that is known to be
+ * lazy or asynchronous, such as {@code Stream}. A scheduled job cannot be
+ * {@code @Retryable}: use {@link #maxRetries()} instead.
  * <p>
  * Durations require a unit, as in {@code 30s}, {@code 5m} or {@code PT30S}. The name, the
  * key and durations support <code>${…}</code> placeholders. This annotation can be used

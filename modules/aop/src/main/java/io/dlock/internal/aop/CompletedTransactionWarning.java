@@ -14,7 +14,7 @@ import org.springframework.util.ClassUtils;
 /**
  * Warns about a locked method that joins a completed transaction, as it does in an
  * {@code AFTER_COMMIT} listener. Its writes are either discarded or, when Spring restores
- * auto-commit, committed after the lock has been released. This class is thread-safe.
+ * auto-commit, committed without a check of the lease. This class is thread-safe.
  */
 public final class CompletedTransactionWarning {
 
@@ -34,7 +34,7 @@ public final class CompletedTransactionWarning {
 		String name = ClassUtils.getQualifiedMethodName(method, beanClass);
 		if (TransactionDetector.writesInCallerTransaction(method, beanClass) && this.reportedMethods.add(name)) {
 			logger.warn("Locked method '{}' joined a transaction that had already completed, for example in an"
-					+ " AFTER_COMMIT listener, so its writes may be lost or committed after the lock is released."
+					+ " AFTER_COMMIT listener, so its writes may be lost, and are not fenced."
 					+ " Use @Transactional(propagation = Propagation.REQUIRES_NEW)", name);
 		}
 	}

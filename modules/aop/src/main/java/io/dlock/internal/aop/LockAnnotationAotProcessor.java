@@ -1,6 +1,7 @@
 package io.dlock.internal.aop;
 
 import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
@@ -17,8 +18,6 @@ import org.springframework.beans.factory.aot.BeanRegistrationAotContribution;
 import org.springframework.beans.factory.aot.BeanRegistrationAotProcessor;
 import org.springframework.beans.factory.support.RegisteredBean;
 import org.springframework.core.ResolvableType;
-import org.springframework.core.annotation.MergedAnnotations;
-import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.core.env.Environment;
 import org.springframework.util.ClassUtils;
 
@@ -36,15 +35,19 @@ class LockAnnotationAotProcessor implements BeanRegistrationAotProcessor {
 		// The bean class of a repository is a FactoryBean, which exposes the interface.
 		Class<?> exposed = bean.isInnerBean() ? null : bean.getBeanFactory().getType(bean.getBeanName(), false);
 		Class<?> type = (exposed != null && exposed.isInterface()) ? exposed : bean.getBeanClass();
+		// A native image has no class files. An abstract type may hide an override.
+		if (bean.getBeanFactory().containsBean("dlockAttributeSource") && (!Modifier.isAbstract(type.getModifiers())
+				|| bean.getBeanClass().getName().endsWith("RepositoryFactoryBean"))) {
+			SelfInvocationValidator.validate(ClassUtils.getUserClass(type));
+		}
 		return (generation, code) -> BeanIntrospector.findMethods(type, (method) -> !attributes(method).isEmpty())
 			.forEach((method) -> register(generation.getRuntimeHints().reflection(), bean.getBeanFactory(), type,
 					method));
 	}
 
 	private static String attributes(Method method) {
-		return MergedAnnotations.from(method, SearchStrategy.TYPE_HIERARCHY)
+		return SelfInvocationValidator.annotations(method)
 			.stream()
-			.filter((annotation) -> annotation.getType().getPackageName().equals("io.dlock.annotation"))
 			.map((annotation) -> Arrays.deepToString(annotation.asMap().values().toArray()))
 			.collect(Collectors.joining());
 	}

@@ -4,6 +4,7 @@ import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -58,6 +59,11 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 	private final Map<String, Object> replacedBeans = new ConcurrentHashMap<>();
 
 	/**
+	 * Avoids reading the class of each instance of a prototype or request-scoped bean.
+	 */
+	private final Set<Class<?>> typesWithoutSelfInvocation = ConcurrentHashMap.newKeySet();
+
+	/**
 	 * Creates the post-processor. The registries are not looked up before the first call.
 	 * @param reactiveAdvice invoked once, for the first bean that has a reactive method
 	 * @param interceptors the interceptors of the annotations other than {@link WithLock}
@@ -98,6 +104,7 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 			for (LockAttributeSource source : List.of(this.lockSource, this.permitSource)) {
 				new IgnoredAnnotationValidator(source).validateCallbacks(beanClass, findDefinition(beanName));
 			}
+			rejectSelfInvocation(beanClass);
 		}
 		return bean;
 	}
@@ -146,6 +153,7 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 		return target != null && (target == bean || wraps(target, bean));
 	}
 
+	@SuppressWarnings("ReferenceEquality") // A proxy can equal its target.
 	private Object advise(Object bean, String beanName) {
 		// An object that is exposed under several bean names must be advised only once.
 		if (hasLockAdvisor(bean)) {
@@ -180,7 +188,19 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 						this.lockSource.parserOf(lock.method()).annotationType());
 			}
 		}
+		if (hasLockAdvisor(proxy)) {
+			// The default methods of a proxy that was advised in place call that proxy.
+			((proxy != bean) ? BeanIntrospector.findTypes(bean) : List.of(targetClass))
+				.forEach(this::rejectSelfInvocation);
+		}
 		return proxy;
+	}
+
+	private void rejectSelfInvocation(Class<?> type) {
+		if (!this.typesWithoutSelfInvocation.contains(type)) {
+			SelfInvocationValidator.validate(ClassUtils.getUserClass(type));
+			this.typesWithoutSelfInvocation.add(type);
+		}
 	}
 
 	/** Finds and validates the methods that have one of the source's annotations. */

@@ -19,6 +19,7 @@ import org.springframework.core.OverridingClassLoader;
 import org.springframework.mock.env.MockEnvironment;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.mockito.Mockito.mock;
 
 /** Tests for {@link LockAnnotationAotProcessor}. */
@@ -33,6 +34,7 @@ class LockAnnotationAotProcessorTests {
 	private void process(Class<?> beanClass) {
 		DefaultListableBeanFactory beans = new DefaultListableBeanFactory();
 		beans.registerSingleton("environment", new MockEnvironment().withProperty("tenant-key", "#{#p0[0].code}"));
+		beans.registerSingleton("dlockAttributeSource", new LockAttributeSource(beans));
 		beans.registerBeanDefinition("region", new RootBeanDefinition(Region.class));
 		beans.registerBeanDefinition("service", new RootBeanDefinition(beanClass));
 		GenerationContext generation = mock(GenerationContext.class, (call) -> this.hints);
@@ -107,6 +109,12 @@ class LockAnnotationAotProcessorTests {
 		assertInvocable(Order.class, "total");
 	}
 
+	@Test
+	void selfInvocationFailsProcessing() {
+		assertThatIllegalStateException().isThrownBy(() -> process(SelfInvokingService.class))
+			.withMessageContainingAll("Service.property", "SelfInvokingService.call");
+	}
+
 	private void assertInvocable(Class<?> type, String method) {
 		assertThat(RuntimeHintsPredicates.reflection().onMethodInvocation(type, method)).accepts(this.hints);
 	}
@@ -143,6 +151,14 @@ class LockAnnotationAotProcessorTests {
 
 		@WithLock("#{#day.name()}")
 		void recursiveType(DayOfWeek day) {
+		}
+
+	}
+
+	static class SelfInvokingService extends Service {
+
+		void call(Order order) {
+			property(order);
 		}
 
 	}
