@@ -5,6 +5,7 @@ import java.time.Instant;
 import java.util.concurrent.CompletableFuture;
 
 import io.dlock.annotation.SingletonJob;
+import io.dlock.internal.job.history.ExecutionRecord.State;
 import io.dlock.internal.job.operations.JobOperations;
 import io.dlock.internal.job.operations.JobReport;
 import io.dlock.internal.testsupport.ContextLocksResetter;
@@ -79,6 +80,20 @@ class TestLocksJobTests {
 		assertThat(job().nextFireTime()).isBefore(now);
 		this.locks.reset();
 		assertThat(job().nextFireTime()).isAfter(now.plus(Duration.ofMinutes(30)));
+	}
+
+	/** The job is due every hour. */
+	@Test
+	void executionThatBlocksNextOneForAnHourMakesJobOverdue() throws Exception {
+		await().until(this.report::hasStarted);
+		this.locks.advance(Duration.ofMinutes(110));
+		assertThat(job().getProblem()).isNull();
+		this.locks.advance(Duration.ofMinutes(20));
+		assertThat(job().overdueSince()).isEqualTo(job().executions().getFirst().startedAt().plus(Duration.ofHours(1)));
+		assertThat(job().getProblem()).contains("is overdue", "still running");
+		assertThat(job().executions().getFirst().state()).isEqualTo(State.RUNNING);
+		this.jobs.setPaused("report", true, "ann");
+		assertThat(job().overdueSince()).isNull();
 	}
 
 	private JobReport job() {

@@ -13,6 +13,8 @@ import io.dlock.internal.job.history.JobPause;
 import io.dlock.internal.job.history.StoredJobState;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.util.CollectionUtils;
+
 /**
  * What the endpoint, the metrics and the log report about a {@link SingletonJob}. It is
  * derived from the {@link StoredJobState} and the schedules of this instance.
@@ -52,7 +54,9 @@ public record JobReport(String name, @Nullable String key, @Nullable String sche
 			return "cannot run: " + this.failure;
 		}
 		if (this.overdueSince != null) {
-			return "is overdue since " + this.overdueSince;
+			ExecutionRecord latest = CollectionUtils.firstElement(this.executions);
+			return "is overdue since " + this.overdueSince + ((latest != null && latest.state() == State.RUNNING)
+					? ", because its previous execution is still running on " + latest.instanceId() : "");
 		}
 		ExecutionRecord failed = findFinalFailure();
 		if (failed == null) {
