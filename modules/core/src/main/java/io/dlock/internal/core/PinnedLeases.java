@@ -51,8 +51,8 @@ public final class PinnedLeases {
 	 * @param pinned leases that {@link #pin} has returned
 	 */
 	public static void schedule(Collection<Lease> pinned, Duration delay, Runnable action) {
-		if (!pinned.isEmpty()) {
-			((LeaseHandle) pinned.iterator().next()).lease().schedule(delay, action);
+		if (!pinned.isEmpty() && pinned.iterator().next() instanceof LeaseHandle handle) {
+			handle.lease().schedule(delay, action);
 		}
 	}
 

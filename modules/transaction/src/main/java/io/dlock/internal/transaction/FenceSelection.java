@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 
+import io.dlock.internal.fence.CommitGate;
 import io.dlock.internal.fence.TransactionFence;
 
 /**
@@ -16,6 +17,8 @@ final class FenceSelection {
 
 	/** One gate for the data source of each transaction manager. */
 	private final List<TransactionFence> gates = new CopyOnWriteArrayList<>();
+
+	private final List<TransactionFence> idleTimeouts = new CopyOnWriteArrayList<>();
 
 	private volatile boolean gatesEnabled;
 
@@ -31,6 +34,8 @@ final class FenceSelection {
 		TransactionFence gate = this.gatesEnabled ? TransactionFence.gateFor(manager, name) : null;
 		if (gate != null && !covers(this.gates, gate)) {
 			this.gates.add(gate);
+			this.idleTimeouts
+				.add(new TransactionFence(CommitGate.withoutLocks(name, gate.dataSource()), gate.dataSource()));
 		}
 	}
 
@@ -46,6 +51,15 @@ final class FenceSelection {
 	List<TransactionFence> gates() {
 		List<TransactionFence> tables = tables();
 		return tables.isEmpty() ? this.gates : this.gates.stream().filter((gate) -> !covers(tables, gate)).toList();
+	}
+
+	/**
+	 * Returns what keeps a vanished host from locking the rows of the tables for hours.
+	 */
+	List<TransactionFence> idleTimeouts() {
+		List<TransactionFence> tables = tables();
+		return tables.isEmpty() ? List.of()
+				: this.idleTimeouts.stream().filter((timeout) -> covers(tables, timeout)).toList();
 	}
 
 	@SuppressWarnings("ReferenceEquality") // Spring binds a pool by identity.

@@ -1,5 +1,6 @@
 package io.dlock.internal.transaction;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.platform.commons.util.ExceptionUtils;
 
 import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -35,9 +37,12 @@ import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatException;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.catchThrowable;
@@ -98,6 +103,45 @@ class LostLockTests {
 		}));
 		loss.join();
 		assertThat(ran).isFalse();
+	}
+
+	@Test
+	void checkedExceptionOfCallbackKeepsLockForOneMoreTtl() {
+		assertThatException().isThrownBy(() -> inTransaction(Propagation.REQUIRED, () -> {
+			this.locks.obtain("work").run(CurrentLock::assertHeld);
+			TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+
+				@Override
+				public void beforeCommit(boolean readOnly) {
+					ExceptionUtils.throwAsUncheckedException(new IOException());
+				}
+
+			});
+		})).isInstanceOf(IOException.class);
+		this.testLocks.advance(Duration.ofSeconds(5));
+		assertThat(this.locks.holder("work")).isPresent();
+		await().until(() -> {
+			this.testLocks.advance(Duration.ofSeconds(5));
+			return this.locks.holder("work").isEmpty();
+		});
+		inTransaction(Propagation.REQUIRED, () -> this.jdbc.execute("INSERT INTO payment VALUES (1)"));
+		assertThat(payments()).isOne();
+	}
+
+	@Test
+	void slowCallbackKeepsLockUntilCommit() {
+		inTransaction(Propagation.REQUIRED, () -> {
+			this.locks.obtain("work").run(() -> this.jdbc.execute("INSERT INTO payment VALUES (1)"));
+			TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+
+				@Override
+				public void beforeCommit(boolean readOnly) {
+					LostLockTests.this.testLocks.advance(Duration.ofMinutes(1));
+				}
+
+			});
+		});
+		assertThat(payments()).isOne();
 	}
 
 	@Test

@@ -440,6 +440,27 @@ class CommitGateTests {
 		assertThat(balance()).isOne();
 	}
 
+	@Test
+	void silentHolderOfFenceRowIsDisconnectedAfterOneTtl() {
+		try (Instance silent = new Instance(server.url(), "dlock.fence.table=dlock_fence",
+				"spring.datasource.hikari.maximum-pool-size=1");
+				Instance next = new Instance(server.url(), "dlock.fence.table=dlock_fence")) {
+			DistributedLock brief = silent.locks.obtain(KEY, LockOptions.defaults().withTtl(Duration.ofSeconds(2)));
+			String before = silent.sessionState();
+			// A pause before the commit is not limited.
+			brief.run(() -> silent.deposit(() -> await().pollDelay(Duration.ofSeconds(3)).until(() -> true)));
+			assertThat(silent.sessionState()).isEqualTo(before);
+			silent.atNextCommit(() -> {
+				redis.deleteLock(KEY);
+				async(() -> next.lock().run(() -> next.deposit(NOTHING))).join();
+			});
+			assertThatRuntimeException().isThrownBy(() -> brief.run(() -> silent.inTransaction(() -> {
+				silent.jdbc.update("INSERT INTO account VALUES (100)");
+			})));
+		}
+		assertThat(server.queryForInt("SELECT SUM(balance) FROM account")).isEqualTo(2);
+	}
+
 	@ParameterizedTest
 	@ValueSource(booleans = { false, true })
 	void connectionReturnsToPoolUnchanged(boolean rejected) {
