@@ -22,10 +22,12 @@ public record EarlyBeanValidator(AbstractBeanFactory beanFactory) implements Bea
 				for (Method method : SelfInvocationValidator.findAnnotatedMethods(type)) {
 					for (MergedAnnotation<Annotation> annotation : SelfInvocationValidator.annotations(method)) {
 						if (SelfInvocationValidator.isIntercepted(annotation)) {
-							throw new InvalidLockAnnotationException(annotation.getType(), method, """
-									Bean '%s' is created too early for its annotations to apply, because a post-processor or \
-									a FactoryBean without a type argument needs it. Inject it there with @Lazy or an \
-									ObjectProvider""".formatted(beanName));
+							throw new InvalidLockAnnotationException(annotation.getType(), method,
+									"""
+											Bean '%s' is created too early for its annotations to apply, because a post-processor or \
+											a FactoryBean without a type argument needs it. Inject it there with @Lazy or an \
+											ObjectProvider"""
+										.formatted(beanName));
 						}
 					}
 				}

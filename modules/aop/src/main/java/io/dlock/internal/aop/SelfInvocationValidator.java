@@ -87,8 +87,7 @@ final class SelfInvocationValidator {
 			return; // The application may never use a library's convenience method.
 		}
 		for (MergedAnnotation<Annotation> annotation : annotations(method)) {
-			if (isIntercepted(annotation)
-					&& !keys(annotation, method).allMatch((key) -> mayHold(caller, key))) {
+			if (isIntercepted(annotation) && !keys(annotation, method).allMatch((key) -> mayHold(caller, key))) {
 				throw new InvalidLockAnnotationException(annotation.getType(), method,
 						"""
 								%s.%s calls this method on 'this', which bypasses the annotation. Move the method to another \

@@ -209,7 +209,8 @@ class CircularReferenceTests {
 		@Scheduled(fixedDelayString = "PT1H")
 		@SingletonJob("scheduled")
 		public void scheduled() {
-			this.journal.executions.add(CurrentLock.lease().key() + ", in transaction: " + TransactionSynchronizationManager.isActualTransactionActive());
+			this.journal.executions.add(CurrentLock.lease().key() + ", in transaction: "
+					+ TransactionSynchronizationManager.isActualTransactionActive());
 		}
 
 		@Override
