@@ -268,7 +268,7 @@ class R2dbcTransactionTests {
 		await().until(call::isDisposed);
 		statement.released.complete(null);
 		assertThat(status.join()).isEqualTo(TransactionSynchronization.STATUS_ROLLED_BACK);
-		await().during(Duration.ofMillis(200)).until(() -> balance() == 0);
+		await().during(Duration.ofMillis(200)).failFast(() -> balance() != 0).until(() -> balance() == 0);
 	}
 
 	/** These statements also follow the end of the transaction, but are intended. */
