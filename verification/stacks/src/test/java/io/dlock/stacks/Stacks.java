@@ -2,11 +2,13 @@ package io.dlock.stacks;
 
 import java.util.List;
 
+import io.dlock.stacks.adapter.AgroalConfiguration;
 import io.dlock.stacks.adapter.AtomikosConfiguration;
 import io.dlock.stacks.adapter.DatabaseClientAccounts;
 import io.dlock.stacks.adapter.DynamicDataSourceConfiguration;
 import io.dlock.stacks.adapter.EclipseLinkConfiguration;
 import io.dlock.stacks.adapter.JdbcClientAccounts;
+import io.dlock.stacks.adapter.JdbiAccounts;
 import io.dlock.stacks.adapter.JooqAccounts;
 import io.dlock.stacks.adapter.JpaAccounts;
 import io.dlock.stacks.adapter.MyBatisPlusAccounts;
@@ -53,6 +55,10 @@ final class Stacks {
 				.beans(MyBatisPlusAccounts.class, DynamicDataSourceConfiguration.class)
 				.properties("spring.datasource.dynamic.datasource.master.url=${shop.other-url}",
 						"spring.datasource.dynamic.datasource.shop.url=${shop.url}"),
+
+			new Stack("Jdbi, Agroal").libraries("spring-boot-starter-jdbc", "jdbi3-spring", "agroal-pool")
+				.without("HikariCP")
+				.beans(JdbiAccounts.class, AgroalConfiguration.class),
 
 			new Stack("Hibernate").libraries("spring-boot-starter-data-jpa").beans(JpaAccounts.class),
 
