@@ -7,10 +7,12 @@ import io.dlock.stacks.adapter.AtomikosConfiguration;
 import io.dlock.stacks.adapter.DatabaseClientAccounts;
 import io.dlock.stacks.adapter.DynamicDataSourceConfiguration;
 import io.dlock.stacks.adapter.EclipseLinkConfiguration;
+import io.dlock.stacks.adapter.ExposedAccounts;
 import io.dlock.stacks.adapter.JdbcClientAccounts;
 import io.dlock.stacks.adapter.JdbiAccounts;
 import io.dlock.stacks.adapter.JooqAccounts;
 import io.dlock.stacks.adapter.JpaAccounts;
+import io.dlock.stacks.adapter.MyBatisFlexAccounts;
 import io.dlock.stacks.adapter.MyBatisPlusAccounts;
 import io.dlock.stacks.adapter.R2dbcConfiguration;
 import io.dlock.stacks.adapter.ShardingSphereConfiguration;
@@ -59,6 +61,12 @@ final class Stacks {
 			new Stack("Jdbi, Agroal").libraries("spring-boot-starter-jdbc", "jdbi3-spring", "agroal-pool")
 				.without("HikariCP")
 				.beans(JdbiAccounts.class, AgroalConfiguration.class),
+
+			new Stack("MyBatis-Flex").libraries("spring-boot-starter-jdbc", "mybatis-flex-spring")
+				.beans(MyBatisFlexAccounts.class),
+
+			new Stack("Exposed").libraries("spring-boot-starter-jdbc", "spring7-transaction", "exposed-jdbc")
+				.beans(ExposedAccounts.class),
 
 			new Stack("Hibernate").libraries("spring-boot-starter-data-jpa").beans(JpaAccounts.class),
 

@@ -7,6 +7,7 @@ import io.dlock.internal.fence.TransactionFence.Result;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
+import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.JdbcTransactionObjectSupport;
 import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
 import org.springframework.transaction.TransactionExecution;
@@ -46,7 +47,8 @@ public final class UnfencedCommitWarning {
 			.warn("Transaction '{}' of manager '{}' ran under lock '{}' but was not fenced, so two overlapping holders"
 					+ " can both commit. Set dlock.fence.table, and list the DataSource bean of each manager in"
 					+ " dlock.fence.data-sources. Configure a custom EntityManagerFactory with a listed DataSource"
-					+ " and a JpaVendorAdapter. JTA transactions cannot be fenced. If this manager needs no fencing,"
+					+ " and a JpaVendorAdapter. JTA transactions cannot be fenced, nor can those whose manager hides"
++ " its connection from Spring. If this manager needs no fencing,"
 					+ " set logging.level.{}=off", name.isEmpty() ? "(unnamed)" : name, this.managerName, key,
 					logger.getName());
 	}
@@ -60,21 +62,19 @@ public final class UnfencedCommitWarning {
 				|| status.isRollbackOnly()) {
 			return false;
 		}
-		if (!(status.getTransaction() instanceof JdbcTransactionObjectSupport jdbc)) {
-			// Detects JTA, but misses third-party managers such as that of Exposed 0.61.
-			return status.getTransaction().getClass().getName().startsWith("org.springframework.transaction.jta.");
-		}
-		if (!jdbc.hasConnectionHolder()) {
+		ConnectionHolder holder = TransactionResources.connectionHolder(status);
+		if (holder == null) {
 			// Any connection that a fence has found belongs to an outer transaction.
-			return true;
+			return status.getTransaction() instanceof JdbcTransactionObjectSupport
+					|| status.getTransaction().getClass().getName().startsWith("org.springframework.transaction.jta.");
 		}
-		return results.stream().allMatch(Result.NOT_APPLICABLE::equals) && !isUnfetched(jdbc);
+		return results.stream().allMatch(Result.NOT_APPLICABLE::equals) && !isUnfetched(holder);
 	}
 
-	private boolean isUnfetched(JdbcTransactionObjectSupport transaction) {
+	private boolean isUnfetched(ConnectionHolder holder) {
 		// Without the lazy proxy, requesting the connection could make JPA acquire one.
 		return TransactionResources.dataSource(this.manager) instanceof LazyConnectionDataSourceProxy
-				&& TransactionResources.isUnfetched(transaction.getConnectionHolder().getConnection());
+				&& TransactionResources.isUnfetched(holder.getConnection());
 	}
 
 }
