@@ -11,9 +11,10 @@ import org.springframework.r2dbc.connection.R2dbcTransactionManager;
  *
  * @param advisoryLocks whether commits are fenced
  * @param rejectLateLocks whether a late lock is rejected instead of logged
+ * @param onFenced runs for each manager whose commits are fenced
  */
 public record R2dbcTransactionManagerPostProcessor(BooleanSupplier advisoryLocks,
-		BooleanSupplier rejectLateLocks) implements BeanPostProcessor {
+		BooleanSupplier rejectLateLocks, Runnable onFenced) implements BeanPostProcessor {
 
 	@Override
 	public Object postProcessAfterInitialization(Object bean, String beanName) {
@@ -22,6 +23,9 @@ public record R2dbcTransactionManagerPostProcessor(BooleanSupplier advisoryLocks
 			R2dbcFence fence = new R2dbcFence(beanName, this.advisoryLocks.getAsBoolean(),
 					this.rejectLateLocks.getAsBoolean());
 			manager.setConnectionFactory(new ObservedConnectionFactory(manager.getConnectionFactory(), fence));
+			if (this.advisoryLocks.getAsBoolean()) {
+				this.onFenced.run();
+			}
 		}
 		return bean;
 	}

@@ -22,12 +22,23 @@ final class FenceSelection {
 
 	private volatile boolean gatesEnabled;
 
+	private volatile boolean tablesSuffice = true;
+
 	FenceSelection(Supplier<List<TransactionFence>> tables) {
 		this.tables = tables;
 	}
 
 	void enableGates() {
 		this.gatesEnabled = true;
+	}
+
+	void keepGatesBesideTables() {
+		this.tablesSuffice = false;
+	}
+
+	/** Returns false if some holders commit without a table, as those of R2DBC do. */
+	boolean tablesSuffice() {
+		return this.tablesSuffice;
 	}
 
 	synchronized void register(Object manager, String name) {
@@ -49,7 +60,7 @@ final class FenceSelection {
 	}
 
 	List<TransactionFence> gates() {
-		List<TransactionFence> tables = tables();
+		List<TransactionFence> tables = this.tablesSuffice ? tables() : List.of();
 		return tables.isEmpty() ? this.gates : this.gates.stream().filter((gate) -> !covers(tables, gate)).toList();
 	}
 
@@ -57,7 +68,7 @@ final class FenceSelection {
 	 * Returns what keeps a vanished host from locking the rows of the tables for hours.
 	 */
 	List<TransactionFence> idleTimeouts() {
-		List<TransactionFence> tables = tables();
+		List<TransactionFence> tables = this.tablesSuffice ? tables() : List.of();
 		return tables.isEmpty() ? List.of()
 				: this.idleTimeouts.stream().filter((timeout) -> covers(tables, timeout)).toList();
 	}

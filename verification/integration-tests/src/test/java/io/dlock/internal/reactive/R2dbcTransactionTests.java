@@ -10,6 +10,8 @@ import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
+import javax.sql.DataSource;
+
 import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.LockRegistry;
@@ -19,6 +21,7 @@ import io.dlock.context.CurrentLock;
 import io.dlock.reactive.ReactiveLocks;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
+import io.dlock.testing.SchemaScripts;
 import io.dlock.testing.application.TestApplication;
 import io.r2dbc.pool.ConnectionPool;
 import io.r2dbc.pool.ConnectionPoolConfiguration;
@@ -107,6 +110,7 @@ class R2dbcTransactionTests {
 		server = DatabaseServer.start(database);
 		assumeTrue(!server.url().startsWith("jdbc:h2"), DatabaseServer.NO_POSTGRES);
 		server.execute("CREATE TABLE account (balance INT)", "INSERT INTO account VALUES (0)");
+		SchemaScripts.run(new DriverManagerDataSource(server.url(), "dlock", ""));
 		first = new Instance();
 		second = new Instance();
 	}
@@ -147,7 +151,22 @@ class R2dbcTransactionTests {
 		assertWaitsForCommit(Shape.JDBC, Shape.OWN_TRANSACTION);
 	}
 
+	@Test
+	void holdersWaitForEachOtherIfJdbcUsesFenceTable() {
+		try (Instance one = new Instance("dlock.fence.table=dlock_fence");
+				Instance two = new Instance("dlock.fence.table=dlock_fence")) {
+			assertWaitsForCommit(one, Shape.OWN_TRANSACTION, two, Shape.JDBC);
+			clearAccount();
+			assertWaitsForCommit(one, Shape.JDBC, two, Shape.OWN_TRANSACTION);
+			assertThat(server.queryForInt("SELECT COUNT(*) FROM dlock_fence")).isOne();
+		}
+	}
+
 	private void assertWaitsForCommit(Shape holder, Shape successor) {
+		assertWaitsForCommit(first, holder, second, successor);
+	}
+
+	private void assertWaitsForCommit(Instance first, Shape holder, Instance second, Shape successor) {
 		Hold commit = first.hold("commitTransaction");
 		CompletableFuture<Void> delayed = holder.deposit.apply(first).onErrorComplete().toFuture();
 		commit.reached.join();
@@ -448,6 +467,7 @@ class R2dbcTransactionTests {
 					beans.registerBean("r2dbc", R2dbcTransactionManager.class, () -> this.manager,
 							(definition) -> definition.setPrimary(true));
 					beans.registerBean("jdbc", JdbcTransactionManager.class, () -> this.jdbcManager);
+					beans.registerBean(DataSource.class, this.jdbcManager::getDataSource);
 				})
 				.run(Stream.concat(defaults, Stream.of(properties)).map("--"::concat).toArray(String[]::new));
 			this.locks = this.context.getBean(LockRegistry.class);

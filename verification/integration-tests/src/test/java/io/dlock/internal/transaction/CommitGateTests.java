@@ -501,10 +501,23 @@ class CommitGateTests {
 		}
 	}
 
-	@ParameterizedTest
-	@ValueSource(strings = { "dlock.fence.advisory-locks=false", "dlock.fence.table=dlock_fence" })
-	void propertyDisablesAdvisoryLocks(String property, CapturedOutput output) {
-		try (Instance instance = new Instance(server.url(), property, "spring.datasource.hikari.maximum-pool-size=1")) {
+	@Test
+	void fenceTableReplacesAdvisoryLocks() {
+		try (Instance instance = new Instance(server.url(), "dlock.fence.table=dlock_fence", "spring.datasource.hikari.maximum-pool-size=1")) {
+			AtomicReference<String> atCommit = new AtomicReference<>();
+			String before = instance.sessionState();
+			String locksBefore = instance.advisoryLockState();
+			instance.atNextCommit(() -> atCommit.set(instance.advisoryLockState()));
+			instance.lock().run(() -> instance.deposit(NOTHING));
+			assertThat(atCommit).hasValue(locksBefore);
+			assertThat(instance.sessionState()).isEqualTo(before);
+			assertThat(balance()).isOne();
+		}
+	}
+
+	@Test
+	void propertyDisablesAdvisoryLocks(CapturedOutput output) {
+		try (Instance instance = new Instance(server.url(), "dlock.fence.advisory-locks=false", "spring.datasource.hikari.maximum-pool-size=1")) {
 			String before = instance.sessionState();
 			AtomicReference<String> atCommit = new AtomicReference<>();
 			instance.atNextCommit(() -> atCommit.set(instance.sessionState()));
@@ -756,13 +769,18 @@ class CommitGateTests {
 		/** Returns the idle timeout and the advisory locks of a pooled connection. */
 		String sessionState() {
 			if (server.url().startsWith("jdbc:postgresql")) {
-				return this.jdbc.queryForObject("SHOW idle_in_transaction_session_timeout", String.class)
-						+ advisoryLockCount();
+				return this.jdbc.queryForObject("SHOW idle_in_transaction_session_timeout", String.class) + advisoryLockState();
+			}
+			return this.jdbc.queryForList("SHOW VARIABLES LIKE '%timeout'") + this.jdbc.queryForObject(
+					"SELECT CONCAT_WS(' ', CONNECTION_ID(), @dlock_wait_timeout)", String.class) + advisoryLockState();
+		}
+
+		String advisoryLockState() {
+			if (server.url().startsWith("jdbc:postgresql")) {
+				return String.valueOf(advisoryLockCount());
 			}
 			String name = "dlock " + Long.toHexString(AdvisoryLocks.id("key " + KEY)) + " ";
-			return this.jdbc.queryForList("SHOW VARIABLES LIKE '%timeout'") + this.jdbc.queryForObject(
-					"SELECT CONCAT_WS(' ', CONNECTION_ID(), @dlock_wait_timeout, IS_FREE_LOCK(CONCAT(?, MOD(CONNECTION_ID(), 8))))",
-					String.class, name);
+			return this.jdbc.queryForObject("SELECT IS_FREE_LOCK(CONCAT(?, MOD(CONNECTION_ID(), 8)))", String.class, name);
 		}
 
 		@Override
