@@ -30,8 +30,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class SelfCallGraph {
 
-	private static final Pattern LOCKING_API = Pattern
-		.compile("L(io/dlock/(LockRegistry|Distributed\\w+|reactive/\\w+)|java/util/concurrent/locks/Lock);");
+	private static final Pattern LOCKING_API = Pattern.compile(
+			"L(io/dlock/(LockRegistry|Lease\\w*|Distributed\\w+|context/CurrentLock|reactive/\\w+)|java/util/concurrent/locks/Lock);");
 
 	private final Class<?> beanClass;
 
@@ -99,7 +99,7 @@ final class SelfCallGraph {
 
 	boolean usesLockingApi(Body method) {
 		return calls(method).stream()
-			.anyMatch((call) -> LOCKING_API.matcher(call.owner().descriptorString()).matches());
+			.anyMatch((call) -> LOCKING_API.matcher(call.owner().descriptorString() + call.signature()).find());
 	}
 
 	private List<Call> calls(Body method) {

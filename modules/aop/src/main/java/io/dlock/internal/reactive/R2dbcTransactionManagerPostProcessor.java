@@ -13,8 +13,8 @@ import org.springframework.r2dbc.connection.R2dbcTransactionManager;
  * @param rejectLateLocks whether a late lock is rejected instead of logged
  * @param onFenced runs for each manager whose commits are fenced
  */
-public record R2dbcTransactionManagerPostProcessor(BooleanSupplier advisoryLocks,
-		BooleanSupplier rejectLateLocks, Runnable onFenced) implements BeanPostProcessor {
+public record R2dbcTransactionManagerPostProcessor(BooleanSupplier advisoryLocks, BooleanSupplier rejectLateLocks,
+		Runnable onFenced) implements BeanPostProcessor {
 
 	@Override
 	public Object postProcessAfterInitialization(Object bean, String beanName) {

@@ -47,6 +47,22 @@ class KotlinSelfInvocationTests {
         }
     }
 
+    @Test
+    fun suspendingDefaultMethodHoldsLock() {
+        runner.withBean(Payments::class.java).run { context ->
+            assertThat(runBlocking { context.getBean(Paying::class.java).pay() }).isEqualTo("account")
+        }
+    }
+
+    interface Paying {
+
+        @WithLock("account")
+        suspend fun pay(): String = ReactiveLocks.fromCallable { CurrentLock.lease().key() }.awaitSingle()
+    }
+
+    @Component
+    class Payments : Paying
+
     @Component
     class Locked {
 

@@ -67,8 +67,8 @@ class SelfInvocationTests {
 
 	@ParameterizedTest
 	@ValueSource(classes = { SelfInjection.class, SelfAsSupertype.class, SelfOrThis.class, Provider.class,
-			SameKey.class, SimilarKey.class, JobWithSameKey.class, Programmatic.class, Overridden.class,
-			Functional.class, CallsSuper.class, LazyPostProcessor.class })
+			SameKey.class, SimilarKey.class, JobWithSameKey.class, Programmatic.class, LockingCallback.class,
+			Overridden.class, Functional.class, CallsSuper.class, LazyPostProcessor.class })
 	void correctBeanStartsAndHoldsLock(Class<? extends Callable<?>> type) {
 		this.runner.withBean(type).run((context) -> assertThat(context.getBean(type).call()).isEqualTo(true));
 	}
@@ -429,6 +429,24 @@ class SelfInvocationTests {
 
 		private boolean withAccount(BooleanSupplier work) {
 			return this.locks.obtain("account:1").call(work::getAsBoolean);
+		}
+
+	}
+
+	static class LockingCallback extends Service {
+
+		@Lazy
+		@Autowired
+		LockingCallback self;
+
+		@Override
+		public Boolean call() {
+			return this.self.withAccount(() -> pay() && isHeld());
+		}
+
+		@WithLock("account:1")
+		boolean withAccount(BooleanSupplier work) {
+			return work.getAsBoolean();
 		}
 
 	}

@@ -503,7 +503,8 @@ class CommitGateTests {
 
 	@Test
 	void fenceTableReplacesAdvisoryLocks() {
-		try (Instance instance = new Instance(server.url(), "dlock.fence.table=dlock_fence", "spring.datasource.hikari.maximum-pool-size=1")) {
+		try (Instance instance = new Instance(server.url(), "dlock.fence.table=dlock_fence",
+				"spring.datasource.hikari.maximum-pool-size=1")) {
 			AtomicReference<String> atCommit = new AtomicReference<>();
 			String before = instance.sessionState();
 			String locksBefore = instance.advisoryLockState();
@@ -517,7 +518,8 @@ class CommitGateTests {
 
 	@Test
 	void propertyDisablesAdvisoryLocks(CapturedOutput output) {
-		try (Instance instance = new Instance(server.url(), "dlock.fence.advisory-locks=false", "spring.datasource.hikari.maximum-pool-size=1")) {
+		try (Instance instance = new Instance(server.url(), "dlock.fence.advisory-locks=false",
+				"spring.datasource.hikari.maximum-pool-size=1")) {
 			String before = instance.sessionState();
 			AtomicReference<String> atCommit = new AtomicReference<>();
 			instance.atNextCommit(() -> atCommit.set(instance.sessionState()));
@@ -769,7 +771,8 @@ class CommitGateTests {
 		/** Returns the idle timeout and the advisory locks of a pooled connection. */
 		String sessionState() {
 			if (server.url().startsWith("jdbc:postgresql")) {
-				return this.jdbc.queryForObject("SHOW idle_in_transaction_session_timeout", String.class) + advisoryLockState();
+				return this.jdbc.queryForObject("SHOW idle_in_transaction_session_timeout", String.class)
+						+ advisoryLockState();
 			}
 			return this.jdbc.queryForList("SHOW VARIABLES LIKE '%timeout'") + this.jdbc.queryForObject(
 					"SELECT CONCAT_WS(' ', CONNECTION_ID(), @dlock_wait_timeout)", String.class) + advisoryLockState();
@@ -780,7 +783,8 @@ class CommitGateTests {
 				return String.valueOf(advisoryLockCount());
 			}
 			String name = "dlock " + Long.toHexString(AdvisoryLocks.id("key " + KEY)) + " ";
-			return this.jdbc.queryForObject("SELECT IS_FREE_LOCK(CONCAT(?, MOD(CONNECTION_ID(), 8)))", String.class, name);
+			return this.jdbc.queryForObject("SELECT IS_FREE_LOCK(CONCAT(?, MOD(CONNECTION_ID(), 8)))", String.class,
+					name);
 		}
 
 		@Override

@@ -128,6 +128,14 @@ class TrailingWorkTests {
 	}
 
 	@Test
+	void lockForRemoteCallThatReadsIsReleasedImmediatelyOnPostgres() {
+		assertThat(isHeldAfter(Position.AFTER_COMPLETION,
+				() -> locked(() -> this.jdbc.queryForList("SELECT * FROM account"))))
+			.as("MySQL does not tell a read from a write")
+			.isEqualTo(this.database.equals("mysql"));
+	}
+
+	@Test
 	void lockForSeparateTransactionIsReleasedImmediately() {
 		TransactionTemplate separate = new TransactionTemplate(this.manager);
 		separate.setPropagationBehavior(TransactionDefinition.PROPAGATION_REQUIRES_NEW);
