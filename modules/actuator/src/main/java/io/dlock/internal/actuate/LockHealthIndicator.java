@@ -45,10 +45,12 @@ public final class LockHealthIndicator implements HealthIndicator {
 			return outOfService((reason != null) ? reason : "The lock store has not responded yet");
 		}
 		Instant unavailableSince = registry.describe(0).unavailableSince();
+		String warning = registry.storeWarning();
+		Health.Builder health = (warning != null) ? Health.up().withDetail("warning", warning) : Health.up();
 		if (unavailableSince == null) {
-			return Health.up().build();
+			return health.build();
 		}
-		return Health.down()
+		return health.down()
 			.withDetail("unavailableSince", unavailableSince)
 			.withDetail("leasesAtRisk", registry.leases().size())
 			.build();

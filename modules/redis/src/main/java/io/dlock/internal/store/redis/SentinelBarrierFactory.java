@@ -3,6 +3,7 @@ package io.dlock.internal.store.redis;
 import java.util.Objects;
 import java.util.Set;
 
+import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.redis.sentinel.MasterConfiguration;
 import io.dlock.internal.store.redis.sentinel.SentinelListener;
 import io.dlock.internal.store.redis.sentinel.SentinelMonitor;
@@ -21,6 +22,8 @@ final class SentinelBarrierFactory implements SentinelListener {
 
 	private final SentinelWitnesses witnesses;
 
+	private final SentinelShortageWarning shortage;
+
 	private final RecentReplicas recent = new RecentReplicas();
 
 	/** The barrier of the latest connections, if writes are confirmed. */
@@ -29,9 +32,10 @@ final class SentinelBarrierFactory implements SentinelListener {
 	/** Outlives a reconnect to the same master. Written by the connector thread. */
 	private volatile @Nullable Replicas replicas;
 
-	SentinelBarrierFactory(RedisKeys keys, int sentinelCount) {
+	SentinelBarrierFactory(RedisKeys keys, int sentinelCount, StoreListener listener) {
 		this.keys = keys;
 		this.witnesses = new SentinelWitnesses(sentinelCount);
+		this.shortage = new SentinelShortageWarning(this.witnesses, listener);
 	}
 
 	@Override
@@ -46,6 +50,10 @@ final class SentinelBarrierFactory implements SentinelListener {
 		if (known != null) {
 			this.recent.onSeen(known.inSync().count(), System.nanoTime());
 			this.witnesses.namedSince(known.master()).ifPresent(this.recent::onMasterNamed);
+			// After a reset, the sentinels need seconds to find the replicas again.
+			this.recent.limitTo(Math.max(known.inSync().count(),
+					Objects.requireNonNullElse(this.witnesses.knownReplicas(), Integer.MAX_VALUE)));
+			this.shortage.check(System.nanoTime());
 		}
 		WitnessedBarrier latest = this.barrier;
 		if (latest != null) {
@@ -57,6 +65,13 @@ final class SentinelBarrierFactory implements SentinelListener {
 	@Override
 	public void onFailure(String sentinel) {
 		this.witnesses.onFailure(sentinel);
+		if (this.replicas != null) {
+			this.shortage.check(System.nanoTime());
+		}
+	}
+
+	@Nullable String warning() {
+		return this.shortage.message();
 	}
 
 	/** Creates a barrier, which receives the reports of the sentinels from now on. */

@@ -39,6 +39,18 @@ class RecentReplicasTests {
 		assertThat(this.replicas.count()).isEqualTo(2);
 	}
 
+	@Test
+	void replicaThatHasAcknowledgedCountsUntilSentinelsForgetIt() {
+		this.replicas.onSeen(3, seconds(0));
+		this.replicas.onAcknowledged(2);
+		this.replicas.onAcknowledged(1);
+		this.replicas.onMasterNamed(seconds(3600));
+		this.replicas.limitTo(3);
+		assertThat(this.replicas.count()).isEqualTo(2);
+		this.replicas.limitTo(1);
+		assertThat(this.replicas.count()).isEqualTo(1);
+	}
+
 	private static long seconds(long seconds) {
 		return TimeUnit.SECONDS.toNanos(seconds);
 	}

@@ -87,6 +87,15 @@ class UnlistedSentinelsTests {
 	}
 
 	@Test
+	void frozenSentinelIsLoggedOnce(CapturedOutput output) {
+		connect(this.service.port());
+		RedisServer frozen = this.sentinels.get(1);
+		frozen.pause();
+		await().during(Duration.ofSeconds(3))
+			.untilAsserted(() -> assertThat(output).containsOnlyOnce(":" + frozen.port() + " is unavailable"));
+	}
+
+	@Test
 	void deniedCommandIsLoggedOnceWithRemedy(CapturedOutput output) {
 		this.sentinels.get(0).cli("ACL", "SETUSER", "default", "-sentinel|myid");
 		connect(this.service.port());

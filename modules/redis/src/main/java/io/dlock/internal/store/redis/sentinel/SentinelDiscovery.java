@@ -24,7 +24,8 @@ import org.jspecify.annotations.Nullable;
  * a listed sentinel hears it.
  * <li>A peer counts only once it has responded, because it may announce an address that
  * this instance cannot use. It then keeps counting, because a sentinel that is reset or
- * restarted during a partition forgets the other side.
+ * restarted during a partition forgets the other side. Only a whole group of at least
+ * three that knows no other sentinel lowers the count.
  * <li>If a listed sentinel may be cut off, all of its peers are polled and counted. They
  * are also polled while no listed sentinel responds, because none could report a return.
  * </ol>
@@ -84,7 +85,12 @@ final class SentinelDiscovery {
 			discover(failing);
 		}
 		int responding = countNames(this.names.keySet().stream().filter((each) -> !failing.contains(each)));
-		this.reached = hasShrunkTo(responding) ? responding : Math.max(this.reached, responding);
+		this.reached = Math.max(this.reached, responding);
+		if (isWholeGroup(responding, failing)) {
+			this.reached = responding;
+			this.identities.keySet().removeAll(failing);
+			this.names.keySet().removeAll(failing);
+		}
 	}
 
 	/** Throws an exception if a response from the given address must not count. */
@@ -141,12 +147,14 @@ final class SentinelDiscovery {
 		return group < USUAL_SIZE && 2 * group <= identity.peers().size();
 	}
 
-	/**
-	 * Returns whether a majority remains, and the others have been removed by a reset.
-	 */
-	private boolean hasShrunkTo(int responding) {
-		return responding >= USUAL_SIZE && 2 * responding > this.reached
-				&& this.identities.values().stream().allMatch((identity) -> 1 + identity.peers().size() == responding);
+	/** Returns whether a full group responds, and remembers no other sentinel. */
+	private boolean isWholeGroup(int responding, Set<String> failing) {
+		Set<Integer> sizes = this.identities.entrySet()
+			.stream()
+			.filter((entry) -> !failing.contains(entry.getKey()))
+			.map((entry) -> 1 + entry.getValue().peers().size())
+			.collect(Collectors.toSet());
+		return responding >= USUAL_SIZE && sizes.equals(Set.of(responding));
 	}
 
 	private boolean responds(String address, Set<String> failing) {

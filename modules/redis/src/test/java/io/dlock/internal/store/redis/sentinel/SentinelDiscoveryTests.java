@@ -88,6 +88,33 @@ class SentinelDiscoveryTests {
 	}
 
 	@Test
+	void countFallsWhenAllSentinelsHaveBeenReplacedAndReset() {
+		growToSix();
+		this.failing.addAll(List.of("b:1", "c:1"));
+		respond(SERVICE, "x", heard("y"), heard("z"), silent("a"), silent("b"), silent("c"));
+		assertThat(this.discovery.count()).isEqualTo(6);
+		respond(SERVICE, "x", heard("y"), heard("z"));
+		assertThat(this.discovery.count()).isEqualTo(3);
+	}
+
+	@Test
+	void removedListedSentinelDoesNotPreventThat() {
+		this.discovery = new SentinelDiscovery(List.of(SERVICE, "b:1"));
+		growToSix();
+		respond("b:1", "b", heard("a"), heard("c"), heard("x"), heard("y"), heard("z"));
+		this.failing.addAll(List.of("b:1", "c:1"));
+		respond(SERVICE, "x", heard("y"), heard("z"));
+		assertThat(this.discovery.count()).isEqualTo(3);
+		assertThat(this.discovery.names()).containsOnly("x", "y", "z");
+	}
+
+	private void growToSix() {
+		respond(SERVICE, "a", heard("b"), heard("c"), heard("x"), heard("y"), heard("z"));
+		List.of("b", "c", "x", "y", "z").forEach((id) -> respond(id + ":1", id));
+		assertThat(this.discovery.count()).isEqualTo(6);
+	}
+
+	@Test
 	void peersAreReplacedWhenListedAddressLeadsToAnotherInstallation() {
 		discoverThree();
 		respond(SERVICE, "x", heard("y"), heard("z"));

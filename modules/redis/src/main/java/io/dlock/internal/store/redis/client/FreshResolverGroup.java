@@ -1,0 +1,87 @@
+package io.dlock.internal.store.redis.client;
+
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+
+import io.lettuce.core.resource.Transports;
+import io.netty.channel.socket.SocketChannel;
+import io.netty.resolver.AddressResolver;
+import io.netty.resolver.AddressResolverGroup;
+import io.netty.resolver.InetNameResolver;
+import io.netty.resolver.dns.DnsAddressResolverGroup;
+import io.netty.resolver.dns.DnsNameResolver;
+import io.netty.resolver.dns.DnsNameResolverBuilder;
+import io.netty.util.concurrent.EventExecutor;
+import io.netty.util.concurrent.Future;
+import io.netty.util.concurrent.Promise;
+
+/**
+ * Replaces Lettuce's DNS resolver, which caches an address for as long as its record
+ * allows. A lookup mostly follows the loss of a server, which may return at another
+ * address, so this group asks again. If the answer is late, the connection tries the
+ * previous address meanwhile. This class is thread-safe.
+ */
+public final class FreshResolverGroup extends AddressResolverGroup<InetSocketAddress> {
+
+	/** Lets the connections to one server share a lookup. */
+	private static final int CACHE_SECONDS = 1;
+
+	private static final long PATIENCE_MILLIS = 200;
+
+	private final DnsAddressResolverGroup dns;
+
+	private final Map<String, InetAddress> previousAddresses = new ConcurrentHashMap<>();
+
+	public FreshResolverGroup() {
+		this(new DnsNameResolverBuilder());
+	}
+
+	FreshResolverGroup(DnsNameResolverBuilder builder) {
+		this.dns = new DnsAddressResolverGroup(builder.datagramChannelType(Transports.datagramChannelClass())
+			.socketChannelType(Transports.socketChannelClass().asSubclass(SocketChannel.class))
+			.ttl(0, CACHE_SECONDS));
+	}
+
+	@Override
+	protected AddressResolver<InetSocketAddress> newResolver(EventExecutor eventLoop) {
+		return new InetNameResolver(eventLoop) {
+
+			@Override
+			protected void doResolve(String host, Promise<InetAddress> result) {
+				lookUp(host, eventLoop, result);
+			}
+
+			@Override
+			protected void doResolveAll(String host, Promise<List<InetAddress>> result) {
+				throw new UnsupportedOperationException("A connection needs only one address");
+			}
+
+		}.asAddressResolver();
+	}
+
+	@SuppressWarnings("FutureReturnValueIgnored") // Every outcome completes the result.
+	private void lookUp(String host, EventExecutor eventLoop, Promise<InetAddress> result) {
+		InetAddress previous = this.previousAddresses.get(host);
+		Future<InetSocketAddress> lookup = this.dns.getResolver(eventLoop)
+			.resolve(InetSocketAddress.createUnresolved(host, 0));
+		lookup.addListener((_) -> {
+			if (lookup.isSuccess()) {
+				this.previousAddresses.put(host, lookup.getNow().getAddress());
+				result.trySuccess(lookup.getNow().getAddress());
+			}
+			else if (previous == null || !DnsNameResolver.isTransportOrTimeoutError(lookup.cause())) {
+				// The address of a deleted name may soon belong to another server.
+				this.previousAddresses.remove(host);
+				result.tryFailure(lookup.cause());
+			}
+		});
+		if (previous != null && !result.isDone()) {
+			eventLoop.schedule(() -> result.trySuccess(previous), PATIENCE_MILLIS, TimeUnit.MILLISECONDS);
+		}
+	}
+
+}
