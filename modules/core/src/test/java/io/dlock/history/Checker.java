@@ -26,6 +26,12 @@ import java.util.stream.Stream;
  */
 public final class Checker {
 
+	/**
+	 * Begins the keys that are acquired in groups. A group waits for only one of its keys
+	 * at a time, so {@link Rule#WAITING} does not apply to them.
+	 */
+	public static final String GROUP_PREFIX = "product:";
+
 	/** How long after a fault the store may still be reported as unavailable. */
 	private static final long RECOVERY_NANOS = Duration.ofSeconds(6).toNanos();
 
@@ -387,7 +393,7 @@ public final class Checker {
 		history.leases()
 			.forEach((each) -> waits
 				.add(new Wait(each.node(), each.key(), new Span(each.requestedAt(), each.obtainedAt()))));
-		return waits.stream();
+		return waits.stream().filter((wait) -> !wait.key().startsWith(GROUP_PREFIX));
 	}
 
 	private record Wait(String node, String key, Span span) {

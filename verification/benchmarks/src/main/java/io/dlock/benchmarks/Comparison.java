@@ -21,6 +21,9 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
+import org.redisson.api.RLock;
+import org.redisson.api.RedissonClient;
+
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.util.Assert;
 
@@ -79,7 +82,7 @@ public final class Comparison implements AutoCloseable {
 	 */
 	public static void main(String[] args) throws Exception {
 		Assert.isTrue(args.length > 2, "Usage: redis|sentinel|cluster|jdbc postgres|mariadb|mysql "
-				+ "interfaces|threads|handover|fencing|large|jpa|entities|r2dbc...");
+				+ "interfaces|threads|handover|fencing|large|carts|jpa|entities|r2dbc...");
 		try (DatabaseDeployment database = new DatabaseDeployment(args[1], DELAY_MICROS);
 				Deployment redis = args[0].equals("jdbc") ? null : startRedis(args[0]);
 				Comparison comparison = new Comparison((redis != null) ? redis : database, database)) {
@@ -93,6 +96,7 @@ public final class Comparison implements AutoCloseable {
 						comparison.compareFencing(false, READ_COMMITTED, 1, 23);
 					}
 					case "large" -> comparison.compareFencing(false, READ_COMMITTED, MAX_KEYS);
+					case "carts" -> comparison.compareCarts();
 					case "jpa" -> comparison.compareFencing(true, READ_COMMITTED, 1, 23, 170);
 					case "entities" -> comparison.compareLoadedEntities(1, 50, ACCOUNTS);
 					case "r2dbc" -> comparison.compareR2dbc();
@@ -233,6 +237,70 @@ public final class Comparison implements AutoCloseable {
 			});
 			table.run(this.store, this.database, (size > 100) ? 1 : ROUNDS, (size > 100) ? 3 : ROUNDS);
 		}
+	}
+
+	/**
+	 * One thread locks several free keys. Then twelve threads of two instances each lock
+	 * four keys for 3 ms: either a choice of 40, or three new ones and one that all
+	 * share.
+	 */
+	private void compareCarts() throws Exception {
+		List<Map<String, BiConsumer<List<String>, Runnable>>> instances = List.of(connectCarts(), connectCarts());
+		for (int size : List.of(2, 7, 23, MAX_KEYS)) {
+			Table table = new Table("Free keys: " + size, 1, Duration.ofMillis(100));
+			instances.getFirst()
+				.forEach((name, call) -> table.add(name,
+						(_) -> call.accept(Stream.generate(this::newKey).limit(size).toList(), Comparison::noWork)));
+			table.run(this.store, this.database, (size > 100) ? 1 : ROUNDS, (size > 100) ? 3 : ROUNDS);
+		}
+		Map<String, Supplier<List<String>>> carts = new LinkedHashMap<>();
+		carts.put("4 of 40 keys",
+				() -> ThreadLocalRandom.current()
+					.ints(10, 50)
+					.distinct()
+					.limit(4)
+					.sorted()
+					.mapToObj((id) -> "p" + id)
+					.toList());
+		carts.put("Hot key first", () -> List.of("a", newKey(), newKey(), newKey()));
+		carts.put("Hot key in the middle", () -> List.of(newKey(), newKey(), "p", "q" + newKey()));
+		carts.put("Hot key last", () -> List.of(newKey(), newKey(), newKey(), "z"));
+		for (Map.Entry<String, Supplier<List<String>>> cart : carts.entrySet()) {
+			Table table = new Table(cart.getKey(), 12, Duration.ofMillis(300));
+			for (String name : instances.getFirst().keySet()) {
+				if (!name.startsWith("@WithLock")) {
+					table.add(name, (thread) -> Objects.requireNonNull(instances.get(thread % 2).get(name))
+						.accept(cart.getValue().get(), () -> LockSupport.parkNanos(3_000_000)));
+				}
+			}
+			table.run(this.store, this.database, 2, ROUNDS);
+		}
+	}
+
+	private Map<String, BiConsumer<List<String>, Runnable>> connectCarts() {
+		Map<String, BiConsumer<List<String>, Runnable>> calls = new LinkedHashMap<>();
+		startBuilds(false, Map.of()).forEach(
+				(build, instance) -> instance.<List<String>, Runnable>calls("cartInterfaces").forEach((name, call) -> {
+					// A baseline may not accept a collection in a key.
+					if (build.isEmpty() || !name.startsWith("@WithLock")) {
+						calls.put(name + build, call);
+					}
+				}));
+		if (this.store instanceof RedisDeployment redis) {
+			RedissonClient client = redis.startRedisson();
+			this.cleanup.push(client::shutdown);
+			calls.put("Redisson's MultiLock", (keys, work) -> {
+				RLock all = client.getMultiLock(keys.stream().map(client::getLock).toArray(RLock[]::new));
+				all.lock();
+				try {
+					work.run();
+				}
+				finally {
+					all.unlock();
+				}
+			});
+		}
+		return calls;
 	}
 
 	/** A JPA transaction loads several entities, and updates one of them under a lock. */

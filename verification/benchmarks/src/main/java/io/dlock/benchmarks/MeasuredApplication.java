@@ -130,6 +130,20 @@ class MeasuredApplication {
 		return calls;
 	}
 
+	/** Returns the ways to run some work under several keys, by name. */
+	@Bean
+	Map<String, BiConsumer<List<String>, Runnable>> cartInterfaces(LockRegistry locks, Service service) {
+		Map<String, BiConsumer<List<String>, Runnable>> calls = new LinkedHashMap<>();
+		calls.put("acquireAll()", unchecked((keys, work) -> {
+			try (LeaseGroup _ = locks.acquireAll(Duration.ofMinutes(1), keys.toArray(String[]::new))) {
+				work.run();
+			}
+		}));
+		calls.put("@WithLock", service::withLocks);
+		calls.put("@WithLock, Mono", (keys, work) -> service.monoWithLocks(keys, work).block());
+		return calls;
+	}
+
 	/** Returns the ways to load a number of entities and update one under a key. */
 	@Bean
 	Map<String, BiConsumer<String, Integer>> entityInterfaces(LockRegistry locks, TransactionTemplate transactions,
@@ -174,6 +188,16 @@ class MeasuredApplication {
 		@WithLock("#{#key}")
 		void withLock(String key, Runnable work) {
 			work.run();
+		}
+
+		@WithLock("#{#keys}")
+		void withLocks(List<String> keys, Runnable work) {
+			work.run();
+		}
+
+		@WithLock("#{#keys}")
+		Mono<Void> monoWithLocks(List<String> keys, Runnable work) {
+			return Mono.fromRunnable(work);
 		}
 
 		@WithLock(key = "#{#key}", shared = true)

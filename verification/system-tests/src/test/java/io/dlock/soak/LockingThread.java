@@ -107,6 +107,13 @@ final class LockingThread implements Runnable {
 				candidate.competeOnce();
 			}
 		}, "candidate"));
+		Checkout checkout = new Checkout(node, new Random(seed - 2));
+		node.context().addApplicationListener(checkout);
+		threads.add(new Thread(() -> {
+			while (!stopping) {
+				checkout.checkOutOnce();
+			}
+		}, "checkout"));
 		if (makesPayments) {
 			threads.add(new Thread(() -> {
 				while (!stopping) {

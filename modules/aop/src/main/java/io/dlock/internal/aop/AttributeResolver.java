@@ -14,6 +14,7 @@ import java.util.stream.Stream;
 
 import io.dlock.LockOptions;
 import io.dlock.internal.core.ConfiguredName;
+import io.dlock.internal.core.LockRequest;
 import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.store.StoredText;
 import org.jspecify.annotations.Nullable;
@@ -189,8 +190,14 @@ public final class AttributeResolver {
 		if (declared != null) {
 			return declared;
 		}
-		return Objects.requireNonNullElse(properties().get("dlock.wait-timeout", Duration.class),
+		return Objects.requireNonNullElse(properties().get(LockRequest.TIMEOUT_PROPERTY, Duration.class),
 				RegistrySettings.DEFAULT_WAIT_TIMEOUT);
+	}
+
+	/** Names what has set the result of {@link #parseWaitTimeout}. */
+	String describeWaitTimeout(String value, Class<? extends Annotation> annotationType, Method method) {
+		return (parseOptionalDuration("waitTimeout", value) != null)
+				? "waitTimeout of " + LockAttribute.describe(annotationType, method) : LockRequest.TIMEOUT_PROPERTY;
 	}
 
 	private PropertyLookup properties() {

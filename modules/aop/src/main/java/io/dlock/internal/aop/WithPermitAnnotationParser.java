@@ -30,10 +30,11 @@ final class WithPermitAnnotationParser implements LockAnnotationParser<WithPermi
 		KeyTemplate key = resolver.parseKey(WithPermit.class, template, method);
 		int permits = parsePermits(annotation.permits(), resolver);
 		Duration timeout = resolver.parseWaitTimeout(annotation.waitTimeout());
+		String setting = resolver.describeWaitTimeout(annotation.waitTimeout(), WithPermit.class, method);
 		LockOptions options = resolver.parseLockOptions(annotation.maxHold(), false);
 		RequestFactory factory = (registry, arguments) -> registry
 			.obtainSemaphore(key.evaluate(arguments), permits, options, name)
-			.request(timeout);
+			.request(timeout, setting);
 		return new AdmissionAttribute(WithPermit.class, method, name, "dlock.permit.call", factory);
 	}
 

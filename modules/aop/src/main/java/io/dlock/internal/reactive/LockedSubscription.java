@@ -100,7 +100,7 @@ public final class LockedSubscription<T> {
 			throw new IllegalArgumentException("semaphore (" + semaphore
 					+ ") was not obtained from dlock's LockRegistry." + " In a test, use TestLocks instead of a mock");
 		}
-		return of(own.request(timeout), work, stream);
+		return of(own.request(timeout, LockRequest.TIMEOUT_ARGUMENT), work, stream);
 	}
 
 	private static <T> Flux<T> of(AdmissionRequest request, Publisher<T> work, boolean stream) {

@@ -90,7 +90,7 @@ class KeyTemplateTests {
 	@ValueSource(strings = { "#{#a0}", "#{'order:' + #a0}", "#{{#a0}}" })
 	void evaluateWhenValueIsCollectionSuggestsAcquireAll(String key) {
 		assertThatIllegalArgumentException().isThrownBy(() -> evaluate(key, Set.of("a", "b")))
-			.withMessageEndingWith("use LockRegistry.acquireAll");
+			.withMessageContaining("Only @WithLock accepts a collection");
 	}
 
 	@ParameterizedTest

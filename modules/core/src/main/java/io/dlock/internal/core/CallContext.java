@@ -96,8 +96,12 @@ public final class CallContext {
 	}
 
 	/** Returns the locks of the innermost call that has any, or {@code null}. */
+	@SuppressWarnings("ReferenceEquality") // All empty groups are equal.
 	public @Nullable LeaseGroup innermostLeases() {
-		return chain().map(CallContext::leases).filter((group) -> !group.leases().isEmpty()).findFirst().orElse(null);
+		return chain().map(CallContext::leases)
+			.filter((group) -> !group.leases().isEmpty() || group == DefaultLeaseGroup.NO_KEYS)
+			.findFirst()
+			.orElse(null);
 	}
 
 	/** Returns the locks of this call and of all enclosing calls, innermost first. */
