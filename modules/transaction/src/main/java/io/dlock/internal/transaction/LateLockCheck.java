@@ -27,6 +27,9 @@ final class LateLockCheck {
 
 	private static final Logger logger = LoggerFactory.getLogger(LateLockCheck.class);
 
+	private static final boolean JDBC_PRESENT = ClassUtils.isPresent("org.springframework.jdbc.core.JdbcTemplate",
+			LateLockCheck.class.getClassLoader());
+
 	private static final boolean JPA_PRESENT = Stream
 		.of("jakarta.persistence.EntityManager", "org.springframework.orm.jpa.JpaTransactionManager")
 		.allMatch((name) -> ClassUtils.isPresent(name, LateLockCheck.class.getClassLoader()));
@@ -54,7 +57,7 @@ final class LateLockCheck {
 
 	/** Checks a lock that is about to join the current transaction. */
 	void beforeJoin(String key, Object manager) {
-		if (this.policy != LateLockPolicy.ALLOW) {
+		if (JDBC_PRESENT && this.policy != LateLockPolicy.ALLOW) {
 			report(TransactionSynchronizationManager.getCurrentTransactionName(), key,
 					Snapshots.checkTransaction(key, manager, this.fences.tables()));
 		}
