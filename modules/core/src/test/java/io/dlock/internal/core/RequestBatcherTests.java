@@ -60,6 +60,19 @@ class RequestBatcherTests {
 	}
 
 	@Test
+	void lockThatIsLostBeforeItsTurnIsRequestedAgainWithoutEvent() {
+		CompletableFuture<Admission> group = acquire(TIMEOUT, "a", "b");
+		List<Acquire> requests = requests("a", "b");
+		requests.get(1).granted(1);
+		this.fixture.registry.session("b").locks().leases().forEach((lease) -> lease.reportStaleToken(2));
+		requests.get(0).granted(1);
+		this.fixture.nextRelease().confirmed();
+		requests("b").getFirst().granted(3);
+		assertThat(group.join().keys()).isEqualTo("a, b");
+		assertThat(this.fixture.events).containsExactly("acquired a 1", "acquired b 3");
+	}
+
+	@Test
 	void locksAreGivenBackWhenFirstOneIsBusy() {
 		var _ = acquire(TIMEOUT, "a", "b");
 		List<Acquire> requests = requests("a", "b");
