@@ -41,15 +41,19 @@ final class SentinelShortageWarning {
 	synchronized void check(long now) {
 		this.shortageNanos += Math.clamp(now - this.checkedAt, 0, MAX_STEP.toNanos());
 		this.checkedAt = now;
-		if (!this.witnesses.mayHaveReplica() || this.witnesses.canSpareOne(now)) {
+		long responding = this.witnesses.countResponding(now);
+		if (!this.witnesses.mayHaveReplica() || responding > this.witnesses.required()) {
+			if (this.message != null) {
+				this.listener.log(() -> logger.info("Enough sentinels are responding again"));
+			}
 			this.shortageNanos = 0;
 			this.message = null;
 		}
 		else if (this.shortageNanos >= DELAY.toNanos()) {
 			String current = """
-					This instance needs half of the %s sentinels while a replica is down, and reaches none to spare. If one \
-					more fails, a restart of a replica will stop all locks. Run at least three reachable sentinels; %s"""
-				.formatted(this.witnesses.total(), this.witnesses.describeRemedy());
+					Only %s of %s sentinels respond to this instance, and locks need %s whenever a replica is down, so the \
+					next failure can stop all locks. Start the missing sentinels; otherwise, %s"""
+				.formatted(responding, this.witnesses.total(), this.witnesses.required(), this.witnesses.describeRemedy());
 			if (this.message == null) {
 				this.listener.log(() -> logger.warn(current));
 			}

@@ -35,7 +35,7 @@ class SentinelShortageWarningTests {
 	void deadPeersAreReportedUntilReset(CapturedOutput output) {
 		this.witnesses.onSentinels(Set.of("a", "b", "c"), 3);
 		poll(600, 5, "a", "b", "c");
-		assertThat(this.warning.message()).contains("half of the 5 sentinels", "SENTINEL RESET");
+		assertThat(this.warning.message()).contains("Only 3 of 5 sentinels", "SENTINEL RESET");
 		assertThat(output).containsOnlyOnce("SENTINEL RESET");
 		poll(1, 3, "a", "b", "c");
 		assertThat(this.warning.message()).isNull();
