@@ -10,6 +10,7 @@ import io.dlock.internal.core.Admission;
 import io.dlock.internal.core.AdmissionRequest;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.InternalRegistry;
+import io.dlock.internal.store.StoredText;
 import io.micrometer.observation.ObservationRegistry;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -81,7 +82,7 @@ public final class AdmissionInterceptor implements LockInterceptor {
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
 			throw new LockInterruptedException(
-					"Interrupted while waiting for %s in %s".formatted(request.keys(), attribute));
+					"Interrupted while waiting for %s in %s".formatted(StoredText.toLogLine(request.keys().toString()), attribute));
 		}
 	}
 
