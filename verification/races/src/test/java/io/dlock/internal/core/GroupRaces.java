@@ -38,7 +38,7 @@ class GroupRaces {
 		explore(Kind.LOCKS, (cluster) -> {
 			try (Lease _ = cluster.elsewhere.obtain(KEY).acquire()) {
 				CompletableFuture<Admission> waiting = group(cluster, LONG).acquireAsync(List.of());
-				var _ = waiting.thenAccept(Admission::releaseAsync);
+				var _ = waiting.thenCompose(Admission::releaseAsync);
 				cluster.elsewhere.obtain(LATER).acquire().close();
 			}
 			assertIsFree(cluster);
