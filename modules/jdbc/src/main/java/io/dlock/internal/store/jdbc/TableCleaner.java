@@ -7,7 +7,7 @@ import java.util.concurrent.TimeUnit;
 
 import io.dlock.internal.store.StoreListener;
 import io.dlock.internal.store.StoredText;
-import io.dlock.internal.store.jdbc.LockTable.Range;
+import io.dlock.internal.store.jdbc.ExpiredRows.Range;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -57,13 +57,14 @@ final class TableCleaner {
 	 */
 	long run(LockTable table) {
 		long start = System.nanoTime();
+		ExpiredRows rows = new ExpiredRows(table);
 		try {
 			if (this.expired.isEmpty()) {
-				Range range = table.nextRange(this.position, RANGE_SIZE);
-				this.expired = table.findExpired(range);
+				Range range = rows.nextRange(this.position, RANGE_SIZE);
+				this.expired = rows.find(range);
 				this.position = range.last() ? "" : range.end();
 			}
-			table.deleteExpired(this.expired, this.settings.fenceTable());
+			rows.delete(this.expired, this.settings.fenceTable());
 			endRange();
 			if (this.position.isEmpty()) {
 				return INTERVAL_NANOS;

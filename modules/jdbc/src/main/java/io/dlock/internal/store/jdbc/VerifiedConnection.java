@@ -18,10 +18,10 @@ import io.dlock.internal.store.StoreEpoch;
 record VerifiedConnection(LockTable table, SchemaVerifier.Tables tables, StoreEpoch epoch, String address) {
 
 	/** Verifies a new connection, and creates missing tables if the settings allow it. */
-	static VerifiedConnection verify(JdbcStoreSettings settings, LockTable table, TableValidator validator)
-			throws SQLException {
+	static VerifiedConnection verify(JdbcStoreSettings settings, LockTable table, ServerDiagnostics server,
+			TableValidator validator) throws SQLException {
 		SchemaVerifier.Tables tables = new SchemaVerifier(settings, table, validator).verify();
-		StoreEpoch epoch = new StoreEpoch(table.serverIdentity(), table.datasetIdentity());
+		StoreEpoch epoch = new StoreEpoch(server.serverIdentity(), server.datasetIdentity());
 		// A query for a missing table or for diagnostics may have failed.
 		table.pollDenied();
 		return new VerifiedConnection(table, tables, epoch, JdbcFence.address(table.connection()));

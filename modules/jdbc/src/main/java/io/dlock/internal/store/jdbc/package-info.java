@@ -14,7 +14,8 @@
  * <li>{@code JdbcSession} runs them on a single thread and connection.
  * <li>{@code StatementBatcher} and {@code RowOperation} batch the commands and retry
  * conflicts.
- * <li>{@code LockTable} and each {@code StoreDialect} contain the SQL.
+ * <li>{@code LockTable}, {@code ExpiredRows}, {@code ServerDiagnostics} and each
+ * {@code StoreDialect} contain the SQL.
  * <li>{@code JdbcConnector} and {@code ConnectionRefresher} open and replace the
  * connection. {@code UnpooledDataSource} connects like the application's pool, and
  * {@code SchemaVerifier} checks the tables.

@@ -18,7 +18,6 @@ import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.RegistrySettings;
 import io.dlock.internal.sql.SchemaInitializationMode;
 import io.dlock.internal.sql.SqlErrors;
-import io.dlock.internal.store.RecordingListener;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.SchemaScripts;
@@ -485,8 +484,7 @@ class ConnectionReplacementTests {
 		void privilegedUserDoesNotConnectToAReplica() throws SQLException {
 			this.second.execute("SET GLOBAL read_only = ON");
 			try (Connection connection = this.second.connect()) {
-				assertThatException()
-					.isThrownBy(() -> new LockTable(connection, "dlock_locks", "app", new RecordingListener()))
+				assertThatException().isThrownBy(() -> new LockTable(connection, "dlock_locks", "app"))
 					.withMessageContaining("read_only");
 			}
 			finally {
@@ -501,7 +499,7 @@ class ConnectionReplacementTests {
 						+ "?allowPublicKeyRetrieval=true";
 				Throwable failure = catchThrowable(() -> {
 					try (Connection connection = DriverManager.getConnection(url, user, password)) {
-						new LockTable(connection, "dlock_locks", "app", new RecordingListener()).close();
+						new LockTable(connection, "dlock_locks", "app").close();
 					}
 				});
 				assertThat(failure).as("%s with the driver of %s", user, driver)

@@ -268,8 +268,7 @@ class JdbcLockStoreTests {
 			StoreClient four = start("app:safe", new JdbcLockStore(JdbcStoreFixture.settings(safe, LONG_TTL)));
 			AcquireResult.Granted granted = four.acquire(KEY, 1, LONG_TTL);
 			assertThat(four.renew(four.renewal(KEY, 1, granted, LONG_TTL))).isEqualTo(new RenewResult.Renewed());
-			try (LockTable table = new LockTable(safe.getConnection(), "dlock_locks", "app:four",
-					new RecordingListener())) {
+			try (LockTable table = new LockTable(safe.getConnection(), "dlock_locks", "app:four")) {
 				cleanUp(table);
 			}
 			assertThat(this.store.database.update("DELETE FROM dlock_fence")).as("remaining fence rows").isZero();
@@ -284,7 +283,7 @@ class JdbcLockStoreTests {
 		}
 
 		LockTable openTable() throws SQLException {
-			return new LockTable(this.store.pool.getConnection(), "dlock_locks", "app:four", new RecordingListener());
+			return new LockTable(this.store.pool.getConnection(), "dlock_locks", "app:four");
 		}
 
 		int cleanUp(LockTable table) {
@@ -592,11 +591,12 @@ class JdbcLockStoreTests {
 			CompletableFuture<Void> abandoned = CompletableFuture
 				.runAsync(() -> SERVER.execute("SELECT SLEEP(3) /* dlock app:four */"), ThreadPerTask.EXECUTOR);
 			try (LockTable table = new LockTable(this.store.database.getDataSource().getConnection(), "dlock_locks",
-					"app:four", new RecordingListener())) {
+					"app:four")) {
+				ServerDiagnostics server = new ServerDiagnostics(table, new RecordingListener());
 				await().untilAsserted(
-						() -> assertThatThrownBy(table::assertNoAbandonedStatement).hasMessageContaining("sleep"));
+						() -> assertThatThrownBy(server::assertNoAbandonedStatement).hasMessageContaining("sleep"));
 				abandoned.join();
-				table.assertNoAbandonedStatement();
+				server.assertNoAbandonedStatement();
 				assertThat(unrelated).isNotCompleted();
 			}
 		}

@@ -53,7 +53,8 @@ final class SentinelShortageWarning {
 			String current = """
 					Only %s of %s sentinels respond to this instance, and locks need %s whenever a replica is down, so the \
 					next failure can stop all locks. Start the missing sentinels; otherwise, %s"""
-				.formatted(responding, this.witnesses.total(), this.witnesses.required(), this.witnesses.describeRemedy());
+				.formatted(responding, this.witnesses.total(), this.witnesses.required(),
+						this.witnesses.describeRemedy());
 			if (this.message == null) {
 				this.listener.log(() -> logger.warn(current));
 			}

@@ -25,7 +25,6 @@ import io.dlock.internal.sql.SchemaInitializationMode;
 import io.dlock.internal.sql.StoreDialect.StatementOption;
 import io.dlock.internal.sql.TableCreator.Table;
 import io.dlock.internal.sql.TableValidator;
-import io.dlock.internal.store.RecordingListener;
 import io.dlock.internal.store.SerializedLock;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.testing.DatabaseServer;
@@ -290,8 +289,8 @@ class SchemaInitializationTests {
 		@MethodSource("soundTables")
 		void soundTableIsUsable(String regex, String replacement) throws Exception {
 			assertThat(createTables("dlock_", regex, replacement)).isTrue();
-			try (LockTable table = new LockTable(this.dataSource.getConnection(), "dlock_locks", "app:one",
-					new RecordingListener()); Connection other = this.server.connect()) {
+			try (LockTable table = new LockTable(this.dataSource.getConnection(), "dlock_locks", "app:one");
+					Connection other = this.server.connect()) {
 				new SchemaVerifier(settings(this.dataSource, SchemaInitializationMode.NEVER), table,
 						new TableValidator(Runnable::run))
 					.verify();
@@ -307,7 +306,7 @@ class SchemaInitializationTests {
 					.execute("UPDATE dlock_locks SET version = 9 WHERE id = '" + RowId.of("f") + "'");
 				assertThat(write(table, List.of("a"), 4)).isOne();
 				other.rollback();
-				table.deleteExpired(List.of(RowId.of("b")), "dlock_fence");
+				new ExpiredRows(table).delete(List.of(RowId.of("b")), "dlock_fence");
 				assertThat(table.read(keys).values()).extracting(LockRow::version)
 					.containsExactlyInAnyOrder(4L, 0L, 3L, 3L, 3L, 3L);
 			}
@@ -436,7 +435,7 @@ class SchemaInitializationTests {
 			TimeZone original = TimeZone.getDefault();
 			TimeZone.setDefault(TimeZone.getTimeZone("Europe/Berlin"));
 			try (Connection connection = this.dataSource.getConnection();
-					LockTable table = new LockTable(connection, "dlock_locks", "app:one", new RecordingListener())) {
+					LockTable table = new LockTable(connection, "dlock_locks", "app:one")) {
 				table.execute(StatementOption.NONE, setTimeZone(), List.of()).close();
 				LockRow missing = table.read(List.of("stock")).get("stock");
 				assertThat(Duration.between(missing.now(), Instant.now()).abs()).isLessThan(Duration.ofMinutes(5));
@@ -452,8 +451,7 @@ class SchemaInitializationTests {
 		}
 
 		private static void initialize(DataSource dataSource, SchemaInitializationMode mode) throws SQLException {
-			try (LockTable table = new LockTable(dataSource.getConnection(), "dlock_locks", "app:one",
-					new RecordingListener())) {
+			try (LockTable table = new LockTable(dataSource.getConnection(), "dlock_locks", "app:one")) {
 				new SchemaVerifier(settings(dataSource, mode), table, new TableValidator(Runnable::run)).verify();
 			}
 		}
