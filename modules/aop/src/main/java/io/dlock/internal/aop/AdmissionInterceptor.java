@@ -81,8 +81,8 @@ public final class AdmissionInterceptor implements LockInterceptor {
 		}
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
-			throw new LockInterruptedException(
-					"Interrupted while waiting for %s in %s".formatted(StoredText.toLogLine(request.keys().toString()), attribute));
+			throw new LockInterruptedException("Interrupted while waiting for %s in %s"
+				.formatted(StoredText.toLogLine(request.keys().toString()), attribute));
 		}
 	}
 

@@ -340,7 +340,7 @@ class BurstTests {
 	@Test
 	void commandThatIsQueuedAfterCloseGetsItsTurnWithoutTimer() {
 		CommandQueue commands = new CommandQueue(new StoreClient(this.fixture.store, "me"),
-				this.fixture.registry.session("a").outageTracker(), this.time);
+				this.fixture.registry.session("a").timeouts(), this.time);
 		commands.close();
 		List<CommandQueue.Turn> turns = new ArrayList<>();
 		commands.submitRetry("a", CommandQueue.Kind.RELEASE, turns::add);

@@ -202,7 +202,7 @@ class OutageTests {
 		this.fixture.store.available = false;
 		this.outageTracker.recordFailure("a", new CommandRejectedException("NOREPLICAS"));
 		for (int second = 0; second < 60; second++) {
-			this.outageTracker.connected();
+			this.fixture.registry.session("a").connected();
 			this.outageTracker.recordFailure("a", new CommandRejectedException("NOREPLICAS"));
 			this.fixture.time.advance(Duration.ofSeconds(1));
 			assertThat(this.outageTracker.longestOutage()).isNotNull();
@@ -239,7 +239,7 @@ class OutageTests {
 	void eachDistinctReasonIsLoggedOnceBeforeFirstConnection() {
 		StoreClient client = new StoreClient(this.fixture.store, "starting");
 		OutageTracker starting = new OutageTracker(client, RegistryFixture.SETTINGS, this.fixture.time,
-				this.fixture.registry.session("a").events(),
+				this.fixture.registry.session("a").events(), new InitialConnect(this.fixture.time),
 				new ReconnectWindow(client, RegistryFixture.SETTINGS, this.fixture.time), (probe) -> {
 				});
 		this.fixture.store.available = false;

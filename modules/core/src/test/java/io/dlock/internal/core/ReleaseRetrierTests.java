@@ -24,14 +24,19 @@ class ReleaseRetrierTests {
 
 	private final StoreClient client = new StoreClient(this.store, "me");
 
+	private final InitialConnect initialConnect = new InitialConnect(this.time);
+
 	private final OutageTracker outageTracker = new OutageTracker(this.client, RegistryFixture.SETTINGS, this.time,
 			new EventPublisher(new RegistryFixture().registry, List.of(), new SameThreadExecutor(), this.time),
-			new ReconnectWindow(this.client, RegistryFixture.SETTINGS, this.time),
+			this.initialConnect, new ReconnectWindow(this.client, RegistryFixture.SETTINGS, this.time),
 			(probe) -> this.retrier.prepareRelease(probe).run());
 
 	private final ReleaseRetrier retrier = new ReleaseRetrier(
-			new CommandQueue(this.client, this.outageTracker, this.time), this.outageTracker, this.time,
-			RegistryFixture.SETTINGS.ttl());
+			new CommandQueue(this.client,
+					new CommandTimeouts(this.client, RegistryFixture.SETTINGS, this.time, this.initialConnect,
+							this.outageTracker),
+					this.time),
+			this.outageTracker, this.time, RegistryFixture.SETTINGS.ttl());
 
 	private final CompletableFuture<Void> attempted = new CompletableFuture<>();
 

@@ -1,0 +1,140 @@
+package io.dlock.internal.core;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+
+import io.dlock.LockKind;
+
+/**
+ * Joins leases to the transactions of the current thread, through the application's
+ * {@link TransactionBinding}. This class is thread-safe.
+ */
+final class TransactionBridge {
+
+	/** Bounds the cost of a savepoint. The timer detects the expiry of other leases. */
+	private static final int MAX_EXPIRY_CHECKS = 10;
+
+	private final AtomicLong lossCount = new AtomicLong();
+
+	private final UnitsOfWork unitsOfWork;
+
+	private final AcquiredLeases acquired;
+
+	/** Set before the first lease is acquired, if the application uses transactions. */
+	private volatile TransactionBinding binding = new TransactionBinding() {
+	};
+
+	TransactionBridge(UnitsOfWork unitsOfWork) {
+		this.unitsOfWork = unitsOfWork;
+		this.acquired = new AcquiredLeases(unitsOfWork::current);
+	}
+
+	void setBinding(TransactionBinding binding, Supplier<List<TransactionalLease>> threadLeases) {
+		binding.setThreadLeases(threadLeases, this.acquired::forNewTransaction, this::lossCount);
+		this.binding = binding;
+		this.acquired.enable();
+	}
+
+	boolean isActive() {
+		return this.binding.isActive();
+	}
+
+	boolean isInCompletedTransaction() {
+		return this.binding.isInCompletedTransaction();
+	}
+
+	List<HeldLease> boundLeases(String key) {
+		return asHeld(this.binding.boundLeases(key));
+	}
+
+	List<HeldLease> someBoundLeases(int limit) {
+		return asHeld(this.binding.someBoundLeases(limit));
+	}
+
+	@SuppressWarnings("unchecked") // Only bind() binds leases.
+	private static List<HeldLease> asHeld(List<TransactionalLease> leases) {
+		return (List<HeldLease>) (List<?>) leases;
+	}
+
+	AcquiredLeases acquired() {
+		return this.acquired;
+	}
+
+	/** See {@link TransactionBinding#beforeJoin}. */
+	void beforeJoin(LeaseDefinition definition, Duration age) {
+		if (definition.options().untilCommit()) {
+			try {
+				this.binding.beforeJoin(definition.key(), age);
+			}
+			catch (RuntimeException ex) {
+				throw failCommit(definition, ex);
+			}
+		}
+	}
+
+	/** See {@link TransactionBinding#failCommit}. Returns the rejection. */
+	RuntimeException failCommit(LeaseDefinition definition, RuntimeException rejection) {
+		if (definition.options().untilCommit()) {
+			this.binding.failCommit(rejection);
+		}
+		return rejection;
+	}
+
+	/**
+	 * See {@link TransactionBinding#beforeUse}. Reentry, permits and fixed terms do not
+	 * count.
+	 */
+	void beforeUse(List<HeldLease> leases) {
+		List<TransactionalLease> unused = new ArrayList<>(leases.size());
+		for (HeldLease lease : leases) {
+			if (lease.definition().kind() != LockKind.SEMAPHORE && !lease.definition().fixedTerm()
+					&& lease.markUsedByCurrentThread()) {
+				unused.add(lease);
+			}
+		}
+		if (!unused.isEmpty()) {
+			this.binding.beforeUse(unused);
+		}
+	}
+
+	void onLeaseLost() {
+		this.lossCount.incrementAndGet();
+	}
+
+	/**
+	 * Returns how many leases this registry has lost. The thread's outermost leases are
+	 * checked first, because the timer may not have noticed their expiry after a pause.
+	 */
+	private long lossCount() {
+		this.unitsOfWork.holds().all().limit(MAX_EXPIRY_CHECKS).forEach((hold) -> hold.lease().lossException());
+		return this.lossCount.get();
+	}
+
+	/**
+	 * Gives the current transaction, if any, a handle that keeps the lease until it ends.
+	 * @param definition the caller's definition, which on reentry may differ from the
+	 * lease's
+	 */
+	void bind(HeldLease lease, LeaseDefinition definition) {
+		if (!definition.options().untilCommit() || !this.binding.canBind(lease)) {
+			return;
+		}
+		LeaseHandle handle = LeaseHandle.share(lease);
+		if (handle != null) {
+			try {
+				this.binding.bind(lease, handle.ownedByCurrentThread());
+			}
+			catch (RuntimeException | Error ex) {
+				handle.discard(); // close() would try to bind the lease again.
+				if (ex instanceof RuntimeException rejection) {
+					this.binding.failCommit(rejection);
+				}
+				throw ex;
+			}
+		}
+	}
+
+}
