@@ -3,6 +3,10 @@ spring:
   main:
     banner-mode: "off"
     log-startup-info: false
+  task:
+    scheduling:
+      pool:
+        size: 4               # one more than the sample, for DlockSwitch
   sql:
     init:
       schema-locations: classpath:schema.sql, classpath:demo-schema.sql # for tests, which have no launcher

@@ -13,6 +13,8 @@ const DELAY_THRESHOLD = 1500;
 
 const ROLES = { MASTER: 'Master', REPLICA: 'Replica', CONNECTING: 'Connecting', SWITCHING: 'Switching', DOWN: 'Down' };
 
+const OUTCOMES = { SUCCEEDED: 'completed', CANCELLING: 'being cancelled', CANCELLED: 'cancelled' };
+
 const ACTIONS = [
 	{ label: 'Kill', path: '/demo/kill', message: `was killed and restarts in ${RESTART_DELAY_SECONDS} seconds.` },
 	{ label: 'Pause', path: '/demo/pause', message: 'is charging an invoice, and simulates a 15-second GC pause just before the commit.' },
@@ -117,8 +119,11 @@ function append(parent, tag, text = '', className = '') {
 	return element;
 }
 
-function showMessage(text) {
-	find('#message').textContent = text;
+function showMessage(text, selector = '#message') {
+	// A screen reader would announce an unchanged text again.
+	if (find(selector).textContent !== text) {
+		find(selector).textContent = text;
+	}
 }
 
 // Instances
@@ -186,7 +191,9 @@ async function poll(instance) {
 		}
 		renderInstance(instance);
 		if (instances.every((each) => !isOnline(each) && each.state !== 'unknown')) {
-			showMessage('No instance is responding. Is the demo still running?');
+			showMessage(instances.some(({ pausing }) => pausing)
+				? 'No instance is responding. The invoices continue when a paused instance resumes.'
+				: 'No instance is responding. Is the demo still running?');
 			find('#backlog').textContent = 'Invoices waiting: ?';
 		}
 		await sleep(POLL_INTERVAL);
@@ -212,13 +219,17 @@ function setState(instance, state, since) {
 		}
 		leader = instance;
 	}
+	// A resumed instance responds to a poll before it responds to the request that paused it.
+	if (instance.state === 'paused') {
+		instance.pausing = false;
+	}
 	instance.state = state;
 	instance.since = since;
 }
 
 function renderInstance(instance) {
 	const elapsed = toSeconds(Date.now() - instance.since);
-	const [label, detail] = {
+	const [label, detail] = instance.pausing && isOnline(instance) ? ['Pausing…', ''] : {
 		unknown: ['Connecting', '…'],
 		leader: ['Leader', ': importing orders'],
 		follower: ['Follower', ''],
@@ -227,7 +238,7 @@ function renderInstance(instance) {
 	}[instance.state];
 	instance.header.className = instance.state;
 	instance.status.textContent = label;
-	append(instance.status, 'span', instance.pausing && isOnline(instance) ? ': pausing…' : detail);
+	append(instance.status, 'span', detail);
 	instance.buttons.forEach((button) => button.disabled = !isOnline(instance) || instance.pausing);
 	for (const cell of document.querySelectorAll(`td:nth-of-type(${instances.indexOf(instance) + 1})`)) {
 		cell.classList.toggle('offline', !isOnline(instance));
@@ -309,7 +320,7 @@ function renderSummary({ store, dlockEnabled, duplicatesWithDlock, duplicatesWit
 	find('#title').lastChild.textContent = dlockEnabled ? 'Each invoice is sent once.' : 'All of them send every invoice.';
 }
 
-function renderInvoices({ invoices, deliveries, waiting }) {
+function renderInvoices({ invoices, deliveries }) {
 	announceRejections(deliveries);
 	const body = find('#invoices');
 	for (const invoice of [...invoices].reverse()) {
@@ -321,8 +332,7 @@ function renderInvoices({ invoices, deliveries, waiting }) {
 			instances.forEach((instance) => append(row, 'td', '', isOnline(instance) ? '' : 'offline'));
 			body.prepend(row);
 		}
-		const delay = waiting.find(({ id }) => id === invoice.id)?.delayMillis ?? 0;
-		renderDeliveries(row, invoice, deliveries.filter((delivery) => delivery.invoice === invoice.id), delay);
+		renderDeliveries(row, invoice, deliveries.filter((delivery) => delivery.invoice === invoice.id));
 	}
 	for (const row of [...body.rows].slice(invoices.length)) {
 		row.remove();
@@ -330,13 +340,13 @@ function renderInvoices({ invoices, deliveries, waiting }) {
 }
 
 function renderBacklog({ waiting }) {
-	find('#backlog').textContent = `Invoices waiting: ${waiting.length}`;
-	find('#backlog').classList.toggle('held-up', waiting.some(({ delayMillis }) => delayMillis >= DELAY_THRESHOLD));
+	find('#backlog').textContent = `Invoices waiting: ${waiting}`;
+	find('#backlog').classList.toggle('held-up', find('#invoices .waiting') !== null);
 }
 
-function renderDeliveries(row, invoice, deliveries, delay) {
+function renderDeliveries(row, invoice, deliveries) {
 	const sent = deliveries.filter(({ rejected }) => !rejected);
-	[row.className, row.cells[0].lastChild.textContent] = describeInvoice(invoice, sent, delay);
+	[row.className, row.cells[0].lastChild.textContent] = describeInvoice(invoice, sent);
 	instances.forEach((instance, index) => {
 		const cell = row.cells[index + 1];
 		const own = deliveries.filter(({ sender }) => sender === instance.id);
@@ -357,14 +367,14 @@ function renderDeliveries(row, invoice, deliveries, delay) {
 }
 
 /** Returns the class and the label of an invoice's row. */
-function describeInvoice({ customer }, sent, delay) {
+function describeInvoice({ customer, ageMillis }, sent) {
 	if (sent.filter(({ locked }) => locked).length > 1) {
 		return ['duplicated', 'dlock on'];
 	}
 	if (sent.length > 1) {
 		return ['unprotected', 'dlock off'];
 	}
-	return sent.length === 0 && delay >= DELAY_THRESHOLD ? ['waiting', 'waiting'] : ['', customer];
+	return sent.length === 0 && ageMillis >= DELAY_THRESHOLD ? ['waiting', 'waiting'] : ['', customer];
 }
 
 function describeOutcome(delivery, original) {
@@ -460,10 +470,7 @@ function enableRedisActions(enabled) {
 }
 
 function showRedisMessage(text) {
-	// A screen reader would announce an unchanged text again.
-	if (find('#redis-message').textContent !== text) {
-		find('#redis-message').textContent = text;
-	}
+	showMessage(text, '#redis-message');
 }
 
 // Report job
@@ -499,7 +506,7 @@ function describeAttempt({ instanceId, status }, index) {
 	if (status === 'LOST') {
 		return `started on ${name} (outcome lost)`;
 	}
-	return `${status === 'SUCCEEDED' ? 'completed' : 'interrupted'} on ${name}`;
+	return `${OUTCOMES[status] ?? 'interrupted'} on ${name}`;
 }
 
 find('#switch').onclick = async () => {

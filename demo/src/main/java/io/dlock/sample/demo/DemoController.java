@@ -29,11 +29,6 @@ class DemoController {
 	/** Enough to keep an invoice visible until a paused instance tries to commit it. */
 	private static final int VISIBLE_INVOICES = 12;
 
-	/**
-	 * An invoice is not sent again after this many later ones, which take half an hour.
-	 */
-	private static final int UNSETTLED_INVOICES = 1000;
-
 	/** One account per instance, so that a pause never waits for a paused instance. */
 	private static final List<String> PAUSE_CUSTOMERS = List.of("Cafe", "Dentist", "Tailor");
 
@@ -59,9 +54,6 @@ class DemoController {
 
 	private final boolean sentinel;
 
-	/** The invoices that have all been sent, which later polls do not read again. */
-	private volatile Duplicates settled = new Duplicates(0, 0, 0);
-
 	DemoController(JdbcClient jdbc, LockRegistry locks, DlockSwitch dlockSwitch, InvoiceRepository invoices,
 			AccountService accounts, PausingInvoicePrinter printer, LockEventRecorder events,
 			@Value("${dlock.instance-id}") String instanceName, @Value("${demo.store:${dlock.store}}") String store,
@@ -82,58 +74,43 @@ class DemoController {
 	@GetMapping("/demo")
 	State state() {
 		boolean leader = this.locks.joinElection("billing-imports").isLeader();
-		Duplicates settled = this.settled;
-		List<Invoice> latest = findLatestInvoices(settled.lastInvoice());
-		List<WaitingInvoice> waiting = findWaitingInvoices(settled.lastInvoice());
-		Duplicates duplicates = countDuplicates(settled, Long.MAX_VALUE);
-		long lastOld = latest.isEmpty() ? 0 : latest.get(0).id() - UNSETTLED_INVOICES;
-		long lastSettled = waiting.stream().mapToLong((invoice) -> invoice.id() - 1).reduce(lastOld, Math::min);
-		if (lastSettled > settled.lastInvoice()) {
-			this.settled = countDuplicates(settled, lastSettled);
-		}
+		List<VisibleInvoice> latest = findLatestInvoices();
+		Counts counts = count();
 		return new State(this.ports, this.store, this.sentinel, this.dlockSwitch.isEnabled(), leader,
-				duplicates.locked(), duplicates.total() - duplicates.locked(), latest, findDeliveries(latest), waiting,
-				this.events.getEntries());
+				counts.lockedDuplicates(), counts.duplicates() - counts.lockedDuplicates(), counts.waiting(), latest,
+				findDeliveries(latest), this.events.getEntries());
 	}
 
-	private List<Invoice> findLatestInvoices(long after) {
-		return this.jdbc.sql("SELECT * FROM invoice WHERE id > ? ORDER BY id DESC LIMIT ?")
-			.params(after, VISIBLE_INVOICES)
-			.query(Invoice.class)
-			.list();
-	}
-
-	private List<WaitingInvoice> findWaitingInvoices(long after) {
+	private List<VisibleInvoice> findLatestInvoices() {
 		String sql = """
-				SELECT i.id, DATEDIFF(MILLISECOND, created_at, CURRENT_TIMESTAMP) AS delay_millis
-				FROM invoice i LEFT JOIN outbox o ON o.invoice = i.id WHERE i.id > ? AND o.invoice IS NULL""";
-		return this.jdbc.sql(sql).param(after).query(WaitingInvoice.class).list();
+				SELECT id, customer, DATEDIFF(MILLISECOND, created_at, CURRENT_TIMESTAMP) AS age_millis
+				FROM invoice ORDER BY id DESC LIMIT ?""";
+		return this.jdbc.sql(sql).param(VISIBLE_INVOICES).query(VisibleInvoice.class).list();
 	}
 
-	private List<Delivery> findDeliveries(List<Invoice> invoices) {
-		long oldest = invoices.stream().mapToLong(Invoice::id).min().orElse(0);
+	private List<Delivery> findDeliveries(List<VisibleInvoice> invoices) {
+		long oldest = invoices.stream().mapToLong(VisibleInvoice::id).min().orElse(0);
 		String sql = """
 				SELECT o.id, o.invoice, sender, FALSE AS rejected, token IS NOT NULL AS locked,
 					DATEDIFF(MILLISECOND, created_at, sent_at) AS delay_millis
-				FROM outbox o LEFT JOIN invoice i ON i.id = o.invoice WHERE o.invoice >= ?
-				UNION ALL SELECT NULL, invoice, sender, TRUE, TRUE, 0 FROM demo_rejected ORDER BY 1""";
-		return this.jdbc.sql(sql).param(oldest).query(Delivery.class).list();
+				FROM outbox o LEFT JOIN invoice i ON i.id = o.invoice WHERE o.invoice >= :oldest
+				UNION ALL SELECT NULL, invoice, sender, TRUE, TRUE, 0 FROM demo_rejected WHERE invoice >= :oldest
+				ORDER BY 1""";
+		return this.jdbc.sql(sql).param("oldest", oldest).query(Delivery.class).list();
 	}
 
 	/**
-	 * Counts the deliveries of invoices that had already been sent. A second delivery
-	 * under a lock counts against dlock, even if the invoice was also sent without one.
+	 * Counts all rows on every poll, because transactions do not commit in the order of
+	 * their invoice numbers. A second delivery under a lock counts against dlock, even if
+	 * the invoice was also sent without one.
 	 */
-	private Duplicates countDuplicates(Duplicates earlier, long lastInvoice) {
+	private Counts count() {
 		String sql = """
-				SELECT COUNT(*) - COUNT(DISTINCT invoice) AS total,
-					COUNT(token) - COUNT(DISTINCT invoice) FILTER (WHERE token IS NOT NULL) AS locked
-				FROM outbox WHERE invoice > ? AND invoice <= ?""";
-		return this.jdbc.sql(sql)
-			.params(earlier.lastInvoice(), lastInvoice)
-			.query((row, index) -> new Duplicates(lastInvoice, earlier.total() + row.getInt("total"),
-					earlier.locked() + row.getInt("locked")))
-			.single();
+				SELECT (SELECT COUNT(*) FROM invoice) - COUNT(DISTINCT invoice) AS waiting,
+					COUNT(*) - COUNT(DISTINCT invoice) AS duplicates,
+					COUNT(token) - COUNT(DISTINCT invoice) FILTER (WHERE token IS NOT NULL) AS locked_duplicates
+				FROM outbox""";
+		return this.jdbc.sql(sql).query(Counts.class).single();
 	}
 
 	@PostMapping("/demo/dlock")
@@ -171,24 +148,24 @@ class DemoController {
 	 * @param leader whether this instance is the leader
 	 * @param duplicatesWithDlock the number of duplicate deliveries with dlock
 	 * @param duplicatesWithoutDlock the number of duplicate deliveries without it
+	 * @param waiting the number of invoices that have not been sent
 	 * @param invoices the latest invoices
-	 * @param deliveries the attempts to send those invoices, oldest first, and all
-	 * rejected attempts
-	 * @param waiting all invoices that have not been sent
+	 * @param deliveries the attempts to send those invoices, oldest first
 	 * @param events the recent lifecycle events of this instance
 	 */
 	record State(List<Integer> ports, String store, boolean sentinel, boolean dlockEnabled, boolean leader,
-			int duplicatesWithDlock, int duplicatesWithoutDlock, List<Invoice> invoices, List<Delivery> deliveries,
-			List<WaitingInvoice> waiting, List<LockEventRecorder.Entry> events) {
+			int duplicatesWithDlock, int duplicatesWithoutDlock, int waiting, List<VisibleInvoice> invoices,
+			List<Delivery> deliveries, List<LockEventRecorder.Entry> events) {
 	}
 
 	/**
-	 * An invoice that has not been sent.
+	 * An invoice that has a row on the page.
 	 *
 	 * @param id the invoice number
-	 * @param delayMillis how long the invoice has been waiting
+	 * @param customer the name of the customer
+	 * @param ageMillis the time since the invoice was created
 	 */
-	record WaitingInvoice(long id, long delayMillis) {
+	record VisibleInvoice(long id, String customer, long ageMillis) {
 	}
 
 	/**
@@ -203,8 +180,8 @@ class DemoController {
 	record Delivery(long invoice, String sender, boolean rejected, boolean locked, long delayMillis) {
 	}
 
-	/** The duplicate deliveries of all invoices up to a number. */
-	record Duplicates(long lastInvoice, int total, int locked) {
+	/** The totals over all invoices. */
+	record Counts(int waiting, int duplicates, int lockedDuplicates) {
 	}
 
 }

@@ -1,20 +1,30 @@
 package io.dlock.sample.demo;
 
-import io.dlock.event.LockFailedEvent;
+import java.time.Duration;
+
+import io.dlock.LockRegistry;
+import io.dlock.LockRegistryClosedException;
+import io.dlock.LockStoreUnavailableException;
 import io.dlock.sample.Invoice;
 import io.dlock.sample.InvoicePrinter;
 import io.dlock.sample.InvoiceRepository;
 
+import org.springframework.boot.context.event.ApplicationReadyEvent;
 import org.springframework.context.event.EventListener;
 import org.springframework.jdbc.core.simple.JdbcClient;
+import org.springframework.scheduling.TaskScheduler;
 import org.springframework.stereotype.Component;
 
 /**
- * The switch on the demo page, shared by all instances. While it is off, an instance that
- * fails to acquire the job's lock sends the invoices anyway, as it would without dlock.
+ * The switch on the demo page, shared by all instances. While it is off, an instance
+ * sends the invoices even though another one is running the job, as it would without
+ * dlock.
  */
 @Component
 class DlockSwitch {
+
+	/** Shorter than printing an invoice, so that no execution of the job is missed. */
+	private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
 	private final JdbcClient jdbc;
 
@@ -22,10 +32,17 @@ class DlockSwitch {
 
 	private final InvoicePrinter printer;
 
-	DlockSwitch(JdbcClient jdbc, InvoiceRepository invoices, InvoicePrinter printer) {
+	private final LockRegistry locks;
+
+	private final TaskScheduler scheduler;
+
+	DlockSwitch(JdbcClient jdbc, InvoiceRepository invoices, InvoicePrinter printer, LockRegistry locks,
+			TaskScheduler scheduler) {
 		this.jdbc = jdbc;
 		this.invoices = invoices;
 		this.printer = printer;
+		this.locks = locks;
+		this.scheduler = scheduler;
 	}
 
 	boolean isEnabled() {
@@ -36,14 +53,46 @@ class DlockSwitch {
 		this.jdbc.sql("UPDATE demo_switch SET enabled = ?").param(enabled).update();
 	}
 
-	@EventListener(condition = "#event.key == 'billing-invoices'")
-	void sendWithoutLock(LockFailedEvent event) throws InterruptedException {
-		if (!isEnabled()) {
-			for (Invoice invoice : this.invoices.findOpen()) {
-				this.printer.print(invoice, 0);
-				this.invoices.send(invoice, null);
+	/**
+	 * Polls instead of listening for a failure to acquire the job's lock, because no
+	 * instance requests that lock while an execution is working through a backlog.
+	 */
+	@EventListener(ApplicationReadyEvent.class)
+	void startPolling() {
+		var _ = this.scheduler.scheduleWithFixedDelay(this::poll, POLL_INTERVAL);
+	}
+
+	private void poll() {
+		try {
+			if (shouldSendWithoutLock()) {
+				sendWithoutLock();
 			}
 		}
+		catch (LockStoreUnavailableException | LockRegistryClosedException ex) {
+			// During a failover or a shutdown, there is no execution to duplicate.
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+		}
+	}
+
+	private void sendWithoutLock() throws InterruptedException {
+		for (Invoice invoice : this.invoices.findOpen()) {
+			this.printer.print(invoice, 0);
+			if (isEnabled()) {
+				return;
+			}
+			this.invoices.send(invoice, null);
+			if (!shouldSendWithoutLock()) {
+				return;
+			}
+		}
+	}
+
+	private boolean shouldSendWithoutLock() {
+		return !isEnabled() && this.locks.holder("billing-invoices")
+			.filter((holder) -> !holder.instanceId().equals(this.locks.instanceId()))
+			.isPresent();
 	}
 
 }

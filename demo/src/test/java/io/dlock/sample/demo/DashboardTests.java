@@ -99,6 +99,10 @@ class DashboardTests {
 			Browser.screenshot(this.browser, "dashboard");
 			Browser.setColorScheme(this.browser, "dark");
 			Browser.screenshot(this.browser, "dashboard-dark");
+			this.browser.findElement(By.id("search")).sendKeys("this instance");
+			await().atMost(Duration.ofMinutes(1))
+				.untilAsserted(() -> assertThat(this.browser.findElement(By.tagName("main")).getText())
+					.contains("3 matching", order.key()));
 			permits.forEach(Permit::close);
 		}
 	}

@@ -1,11 +1,7 @@
 package io.dlock.sample.demo;
 
-import java.util.List;
-import java.util.stream.Stream;
-
 import io.dlock.sample.Invoice;
 import io.dlock.sample.InvoiceRepository;
-import io.dlock.sample.demo.DemoController.WaitingInvoice;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.beans.factory.annotation.Autowired;
@@ -31,18 +27,6 @@ class DemoControllerTests {
 		invoices.send(invoice, null);
 		assertThat(controller.state().duplicatesWithDlock()).isEqualTo(1);
 		assertThat(controller.state().duplicatesWithoutDlock()).isEqualTo(2);
-	}
-
-	@Test
-	@Transactional
-	void waitingInvoicesIncludeThoseThatAreNotVisible(@Autowired DemoController controller,
-			@Autowired InvoiceRepository invoices) {
-		List<Long> ids = Stream.generate(() -> invoices.create("Hotel", 100).id()).limit(30).toList();
-		Invoice sent = invoices.create("Hotel", 100);
-		invoices.send(sent, 1L);
-		assertThat(controller.state().waiting()).extracting(WaitingInvoice::id)
-			.containsAll(ids)
-			.doesNotContain(sent.id());
 	}
 
 }

@@ -4,7 +4,6 @@ import io.dlock.sample.AccountService;
 import io.dlock.sample.Invoice;
 import io.dlock.sample.InvoiceRepository;
 import io.dlock.sample.LockEventRecorder;
-import io.dlock.sample.demo.DemoController.WaitingInvoice;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -35,24 +34,20 @@ class ManyInvoicesTests {
 		invoices.send(duplicated, 1L);
 		invoices.send(duplicated, null);
 		Invoice open = invoices.create("Hotel", 2);
-		jdbc.update("INSERT INTO invoice (customer, amount) SELECT 'Bakery', 10 FROM SYSTEM_RANGE(1, 50000)");
+		jdbc.update("INSERT INTO invoice (customer, amount) SELECT 'Bakery', 10 FROM SYSTEM_RANGE(1, 45000)");
 		jdbc.update("INSERT INTO outbox (invoice, sender, token) SELECT id, 'a', 1 FROM invoice WHERE id > ?",
 				open.id());
+		jdbc.update("INSERT INTO invoice (customer, amount) SELECT 'Bakery', 10 FROM SYSTEM_RANGE(1, 4999)");
 
-		assertThat(invoices.findOpen()).containsExactly(open);
-		for (int poll = 0; poll < 2; poll++) {
-			assertThat(controller.state().waiting()).extracting(WaitingInvoice::id).containsExactly(open.id());
-		}
+		assertThat(invoices.findOpen()).hasSize(5000).startsWith(open);
+		assertThat(controller.state().waiting()).isEqualTo(5000);
 		accounts.charge(open);
 		accounts.charge(open);
-		// The first poll settles the old invoices, and the second relies on that.
-		for (int poll = 0; poll < 2; poll++) {
-			DemoController.State state = controller.state();
-			assertThat(state.waiting()).isEmpty();
-			assertThat(state.invoices()).hasSize(12);
-			assertThat(state.duplicatesWithDlock()).isZero();
-			assertThat(state.duplicatesWithoutDlock()).isOne();
-		}
+		DemoController.State state = controller.state();
+		assertThat(state.waiting()).isEqualTo(4999);
+		assertThat(state.invoices()).hasSize(12);
+		assertThat(state.duplicatesWithDlock()).isZero();
+		assertThat(state.duplicatesWithoutDlock()).isOne();
 	}
 
 }

@@ -45,7 +45,8 @@ export function actionButton(label, target, onclick) {
 	return button;
 }
 
-export const searchText = () => byId('search').value;
+/** Returns the text to search for, in which the label of this instance stands for its ID. */
+export const searchText = () => byId('search').value.replace(/^ *this instance *$/i, (label) => document.body.dataset.instanceId ?? label);
 export const matchesSearch = (...texts) => texts.some((text) => text?.toLowerCase().includes(searchText().trim().toLowerCase()));
 
 // An open dialog has the focus, and returns it to this element.
