@@ -146,7 +146,7 @@ function addInstance(port, index) {
 			renderInstance(instance);
 			// A killed instance never responds, and a paused one only when it resumes.
 			await fetch(url(port, path), { method: 'POST' }).catch(() => {});
-			instance.pausing = false;
+			instance.pausing &&= instance.state === 'paused';
 			// Windows can take longer than REQUEST_TIMEOUT to refuse a connection, which polling would report as a pause.
 			if (label === 'Kill') {
 				setState(instance, 'killed', clickedAt);
@@ -219,7 +219,7 @@ function setState(instance, state, since) {
 		}
 		leader = instance;
 	}
-	// A resumed instance responds to a poll before it responds to the request that paused it.
+	// A resumed instance may respond to a poll before it responds to the request that paused it.
 	if (instance.state === 'paused') {
 		instance.pausing = false;
 	}

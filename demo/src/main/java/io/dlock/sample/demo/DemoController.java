@@ -106,10 +106,10 @@ class DemoController {
 	 */
 	private Counts count() {
 		String sql = """
-				SELECT (SELECT COUNT(*) FROM invoice) - COUNT(DISTINCT invoice) AS waiting,
-					COUNT(*) - COUNT(DISTINCT invoice) AS duplicates,
-					COUNT(token) - COUNT(DISTINCT invoice) FILTER (WHERE token IS NOT NULL) AS locked_duplicates
-				FROM outbox""";
+				SELECT (SELECT COUNT(*) FROM invoice) - (SELECT COUNT(*) FROM outbox) + COALESCE(SUM(total - 1), 0) AS waiting,
+					COALESCE(SUM(total - 1), 0) AS duplicates,
+					COALESCE(SUM(GREATEST(locked - 1, 0)), 0) AS locked_duplicates
+				FROM (SELECT COUNT(*) AS total, COUNT(token) AS locked FROM outbox GROUP BY invoice HAVING COUNT(*) > 1)""";
 		return this.jdbc.sql(sql).query(Counts.class).single();
 	}
 
