@@ -357,7 +357,7 @@ function renderDeliveries(row, invoice, deliveries) {
 			cell.dataset.outcome = outcome;
 			cell.textContent = '';
 			if (outcome === 'sent' && delivery.delayMillis >= DELAY_THRESHOLD) {
-				append(cell, 'i', `sent after ${toSeconds(delivery.delayMillis)} s`, 'sent delayed');
+				append(cell, 'i', `sent after ${toSeconds(delivery.delayMillis)}\u00a0s`, 'sent delayed');
 			}
 			else if (outcome) {
 				append(cell, 'i', outcome, outcome);

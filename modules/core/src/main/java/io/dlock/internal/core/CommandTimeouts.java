@@ -4,7 +4,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Tells how much longer a caller waits for a response of the store. This class is
+ * Tells how much longer a caller waits for a response from the store. This class is
  * thread-safe.
  */
 final class CommandTimeouts {

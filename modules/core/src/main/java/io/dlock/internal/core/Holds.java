@@ -16,7 +16,8 @@ import io.dlock.LockKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The holds of one thread, to which this object is confined.
+ * Records each time that one thread has entered a lease, until it exits again. An
+ * instance is confined to that thread.
  */
 final class Holds {
 

@@ -15,11 +15,11 @@ import io.dlock.internal.store.StoredText;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates the locks of a registry from validated arguments. This class is thread-safe.
+ * Turns the arguments of a caller into a lock or semaphore. This class is thread-safe.
  */
 final class LockFactory {
 
-	private final Sessions sessions;
+	private final SessionLifecycle sessions;
 
 	private final ThreadLeases threadLeases;
 
@@ -27,7 +27,7 @@ final class LockFactory {
 
 	private final Set<String> permitMethods = ConcurrentHashMap.newKeySet();
 
-	LockFactory(Sessions sessions, ThreadLeases threadLeases, RegistrySettings settings) {
+	LockFactory(SessionLifecycle sessions, ThreadLeases threadLeases, RegistrySettings settings) {
 		this.sessions = sessions;
 		this.threadLeases = threadLeases;
 		this.settings = settings;

@@ -19,7 +19,7 @@ final class TransactionBridge {
 
 	private final AtomicLong lossCount = new AtomicLong();
 
-	private final UnitsOfWork unitsOfWork;
+	private final ScopedHolds scopedHolds;
 
 	private final AcquiredLeases acquired;
 
@@ -27,9 +27,9 @@ final class TransactionBridge {
 	private volatile TransactionBinding binding = new TransactionBinding() {
 	};
 
-	TransactionBridge(UnitsOfWork unitsOfWork) {
-		this.unitsOfWork = unitsOfWork;
-		this.acquired = new AcquiredLeases(unitsOfWork::current);
+	TransactionBridge(ScopedHolds scopedHolds) {
+		this.scopedHolds = scopedHolds;
+		this.acquired = new AcquiredLeases(scopedHolds::currentUnitOfWork);
 	}
 
 	void setBinding(TransactionBinding binding, Supplier<List<TransactionalLease>> threadLeases) {
@@ -109,7 +109,7 @@ final class TransactionBridge {
 	 * checked first, because the timer may not have noticed their expiry after a pause.
 	 */
 	private long lossCount() {
-		this.unitsOfWork.holds().all().limit(MAX_EXPIRY_CHECKS).forEach((hold) -> hold.lease().lossException());
+		this.scopedHolds.holds().all().limit(MAX_EXPIRY_CHECKS).forEach((hold) -> hold.lease().lossException());
 		return this.lossCount.get();
 	}
 

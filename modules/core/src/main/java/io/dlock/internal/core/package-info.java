@@ -53,8 +53,8 @@
  * {@link LockStateMachine} makes the decisions in steps 2 to 7, so read it first. The
  * store's side of each step is in {@link io.dlock.internal.store.StoredLock}, and for
  * Redis in {@code acquire.lua}, {@code renew.lua} and {@code release.lua}.
- * {@link DefaultLockRegistry} is the entry point, {@link Sessions} starts and stops it,
- * {@link RegistrySession} creates what all keys share between start and stop,
+ * {@link DefaultLockRegistry} is the entry point, {@link SessionLifecycle} starts and
+ * stops it, {@link RegistrySession} creates what all keys share between start and stop,
  * {@link ActiveLocks} keeps the state machines of a session, and {@link GracefulShutdown}
  * ends it.
  * <p>
@@ -108,7 +108,7 @@
  * A lost lease keeps its lock until its work ends, so that cleanup does not overlap with
  * the next holder. It is no longer renewed, so work that hangs keeps the lock for the
  * rest of the TTL at most. A leaked lock is logged but not released, because its work may
- * still be running. {@link UnitsOfWork} keeps later requests on the thread from
+ * still be running. {@link ScopedHolds} keeps later requests on the thread from
  * inheriting it, unless the request's scope ends on another thread.
  *
  * <h2>Bursts and outages</h2>

@@ -4,8 +4,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Keeps the loop of a long-lived thread running after the heap has been full. The loop's
- * own error handling cannot do that, because logging also needs memory.
+ * Keeps the loop of a long-lived thread running after an {@link OutOfMemoryError}. The
+ * loop's own error handling cannot do that, because logging also needs memory.
  */
 public final class RestartingLoop {
 

@@ -15,7 +15,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Asks the database server about itself, on the connection of a lock table.
+ * Finds out what has happened to the database server since an earlier connection.
  */
 record ServerDiagnostics(LockTable table, StoreListener listener) {
 

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * {@link RegistrySession} with a new instance ID, and continues the leader elections in
  * it. {@link DefaultLockRegistry} documents the methods. This class is thread-safe.
  */
-final class Sessions {
+final class SessionLifecycle {
 
 	private final LockStore store;
 
@@ -58,8 +58,9 @@ final class Sessions {
 	private volatile Runnable onDemandStarter = () -> {
 	};
 
-	Sessions(LockStore store, RegistrySettings settings, ThreadLeases threadLeases, List<Consumer<LockEvent>> listeners,
-			Supplier<Timer> timerFactory, Supplier<ExecutorService> eventExecutorFactory, Random random) {
+	SessionLifecycle(LockStore store, RegistrySettings settings, ThreadLeases threadLeases,
+			List<Consumer<LockEvent>> listeners, Supplier<Timer> timerFactory,
+			Supplier<ExecutorService> eventExecutorFactory, Random random) {
 		this.store = store;
 		this.settings = settings;
 		this.threadLeases = threadLeases;

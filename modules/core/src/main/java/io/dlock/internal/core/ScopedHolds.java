@@ -9,13 +9,14 @@ import io.dlock.internal.core.Holds.Hold;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a thread's next unit of work, such as a web request, from inheriting its locks.
+ * Supplies each thread's {@link Holds}, without those of an earlier unit of work such as
+ * a web request.
  * <p>
  * A hold that outlasts a scope of its unit of work is <em>detached</em>. It has not
  * necessarily leaked, because a servlet filter, for example, can still unlock it after
  * the scope of the {@code DispatcherServlet} has ended.
  */
-final class UnitsOfWork {
+final class ScopedHolds {
 
 	/**
 	 * How long a hold may outlast the outermost scope before it is reported as a leak.
@@ -31,7 +32,7 @@ final class UnitsOfWork {
 		this.resolver = resolver;
 	}
 
-	@Nullable Object current() {
+	@Nullable Object currentUnitOfWork() {
 		return this.resolver.apply(this::onScopeEnded);
 	}
 
@@ -39,7 +40,7 @@ final class UnitsOfWork {
 		Holds holds = this.threadHolds.get();
 		holds.detach(unitOfWork);
 		// If there is an enclosing scope, this method is called again when it ends.
-		Object enclosing = holds.detached().isEmpty() ? null : current();
+		Object enclosing = holds.detached().isEmpty() ? null : currentUnitOfWork();
 		holds.detached()
 			.stream()
 			.filter((hold) -> !Objects.equals(hold.unitOfWork(), enclosing))
@@ -53,7 +54,7 @@ final class UnitsOfWork {
 	 */
 	Holds holds() {
 		Holds holds = this.threadHolds.get();
-		Object current = holds.detached().isEmpty() ? null : current();
+		Object current = holds.detached().isEmpty() ? null : currentUnitOfWork();
 		while (current != null && !holds.detached().isEmpty()) {
 			Hold hold = holds.detached().remove();
 			if (current.equals(hold.unitOfWork())) {
