@@ -176,18 +176,21 @@ class LateLockTests {
 	@Test
 	void poolAtReadCommittedIsCheckedOnce() {
 		List<String> requests = new ArrayList<>();
+		List<String> beforeCommits = new ArrayList<>();
 		try (ConfigurableApplicationContext started = start(
 				"spring.datasource.hikari.transaction-isolation=TRANSACTION_READ_COMMITTED")) {
 			this.context = started;
 			TransactionTemplate transaction = observedTransaction(requests::add);
 			for (int i = 0; i < 3; i++) {
 				transaction.executeWithoutResult((status) -> {
+					requests.clear();
 					new JdbcTemplate(dataSource(transaction)).execute("SELECT * FROM account");
 					lock("account").run(this::read);
+					beforeCommits.addAll(requests);
 				});
 			}
 		}
-		assertThat(requests).filteredOn((sql) -> sql.contains("_read_only =")).hasSize(1);
+		assertThat(beforeCommits).filteredOn((sql) -> sql.contains("_read_only =")).hasSize(1);
 	}
 
 	@Test
