@@ -81,7 +81,7 @@ class UnsupportedSpringVersionTests {
 				.web(WebApplicationType.NONE)
 				.run("--dlock.store=memory", "--spring.application.name=shop")) {
 				List<Instant> times = context.getBean(this.jobs).times();
-				Awaitility.await().until(() -> times.size() == 3);
+				Awaitility.await().until(() -> times.size() >= 3);
 				assertThat(times).doesNotHaveDuplicates();
 				return context.getBean(JobOperations.class).describe().stream().map(JobReport::name).toList();
 			}
