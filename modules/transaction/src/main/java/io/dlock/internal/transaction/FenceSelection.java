@@ -20,16 +20,13 @@ final class FenceSelection {
 
 	private final List<TransactionFence> idleTimeouts = new CopyOnWriteArrayList<>();
 
-	private volatile boolean gatesEnabled;
+	private final boolean gatesEnabled;
 
 	private volatile boolean tablesSuffice = true;
 
-	FenceSelection(Supplier<List<TransactionFence>> tables) {
+	FenceSelection(Supplier<List<TransactionFence>> tables, boolean gatesEnabled) {
 		this.tables = tables;
-	}
-
-	void enableGates() {
-		this.gatesEnabled = true;
+		this.gatesEnabled = gatesEnabled;
 	}
 
 	void keepGatesBesideTables() {

@@ -45,13 +45,10 @@ final class LateLockCheck {
 
 	private final Set<LateLockSite> loggedSites = ConcurrentHashMap.newKeySet();
 
-	private volatile LateLockPolicy policy = LateLockPolicy.REJECT;
+	private final LateLockPolicy policy;
 
-	LateLockCheck(FenceSelection fences) {
+	LateLockCheck(FenceSelection fences, LateLockPolicy policy) {
 		this.fences = fences;
-	}
-
-	void setPolicy(LateLockPolicy policy) {
 		this.policy = policy;
 	}
 

@@ -52,8 +52,8 @@ class AcquiredLeaseTests {
 	@BeforeEach
 	void start() {
 		this.jdbc.execute("CREATE TABLE payment (id INT)");
-		SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofHours(1));
-		binding.register(this.manager);
+		SpringTransactionBinding binding = TestBindings.create(List::of, Duration.ofHours(1));
+		binding.register(this.manager, "manager");
 		this.locks.setTransactionBinding(binding);
 	}
 

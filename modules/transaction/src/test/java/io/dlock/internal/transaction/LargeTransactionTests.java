@@ -49,11 +49,11 @@ class LargeTransactionTests {
 	/** Whether the assertions passed, because the rollback replaces their errors. */
 	private boolean verified;
 
-	private final SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofHours(1));
+	private final SpringTransactionBinding binding = TestBindings.create(List::of, Duration.ofHours(1));
 
 	@BeforeEach
 	void start() {
-		this.binding.register(this.manager);
+		this.binding.register(this.manager, "manager");
 		this.locks.registry().setTransactionBinding(this.binding);
 	}
 

@@ -45,14 +45,14 @@ class LeaseRevalidationTests {
 
 	private final TransactionTemplate transaction = new TransactionTemplate();
 
-	private final SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofHours(1));
+	private final SpringTransactionBinding binding = new SpringTransactionBinding(List::of,
+			new BindingSettings(Duration.ofHours(1), true, false, false, LateLockPolicy.REJECT));
 
 	@BeforeEach
 	void start() {
 		this.jdbc.execute("CREATE TABLE payment (id INT)");
-		this.binding.enableRevalidation();
 		JdbcTransactionManager manager = new JdbcTransactionManager(this.database);
-		this.binding.register(manager);
+		this.binding.register(manager, "manager");
 		this.transaction.setTransactionManager(manager);
 		this.locks.registry().setTransactionBinding(this.binding);
 	}

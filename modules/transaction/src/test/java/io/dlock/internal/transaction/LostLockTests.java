@@ -69,12 +69,12 @@ class LostLockTests {
 
 	private final JdbcTransactionManager transactionManager = new JdbcTransactionManager(this.database);
 
-	private final SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofSeconds(2));
+	private final SpringTransactionBinding binding = TestBindings.create(List::of, Duration.ofSeconds(2));
 
 	@BeforeEach
 	void start() {
 		this.jdbc.execute("CREATE TABLE payment (id INT)");
-		this.binding.register(this.transactionManager);
+		this.binding.register(this.transactionManager, "transactionManager");
 		this.locks.setTransactionBinding(this.binding);
 	}
 
@@ -233,7 +233,7 @@ class LostLockTests {
 	void closeGroupWhenOneLeaseFailsReleasesOthers() throws InterruptedException {
 		DataAccessResourceFailureException connectionFailure = new DataAccessResourceFailureException(
 				"Connection reset");
-		SpringTransactionBinding failing = spy(new SpringTransactionBinding(List::of, Duration.ofSeconds(1)));
+		SpringTransactionBinding failing = spy(TestBindings.create(List::of, Duration.ofSeconds(1)));
 		willThrow(connectionFailure).given(failing).bind(argThat((lease) -> lease.key().equals("b")), any());
 		JdbcTransactionManager manager = new JdbcTransactionManager(this.jdbc.getDataSource());
 		manager.addListener(failing);

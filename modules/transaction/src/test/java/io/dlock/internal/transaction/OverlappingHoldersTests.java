@@ -98,10 +98,10 @@ class OverlappingHoldersTests {
 				}
 
 			};
-			SpringTransactionBinding binding = new SpringTransactionBinding(
-					() -> List.of(new TransactionFence(fence, dataSource)), Duration.ofSeconds(2));
+			SpringTransactionBinding binding = TestBindings
+				.create(() -> List.of(new TransactionFence(fence, dataSource)), Duration.ofSeconds(2));
 			this.locks.setTransactionBinding(binding);
-			binding.register(this.transactionManager);
+			binding.register(this.transactionManager, "transactionManager");
 		}
 
 		void pay() {

@@ -73,7 +73,7 @@ class RandomTransactionTests {
 
 	@Test
 	void commitRequiresLockThroughoutTransaction() {
-		SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofSeconds(2));
+		SpringTransactionBinding binding = TestBindings.create(List::of, Duration.ofSeconds(2));
 		this.locks.setTransactionBinding(binding);
 		this.transactionManager.addListener(binding);
 		for (int seed = 0; seed < RUNS; seed++) {

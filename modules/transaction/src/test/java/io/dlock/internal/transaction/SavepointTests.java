@@ -57,8 +57,8 @@ class SavepointTests {
 
 	@BeforeEach
 	void start() {
-		SpringTransactionBinding binding = new SpringTransactionBinding(List::of, TIMEOUT);
-		binding.register(this.manager);
+		SpringTransactionBinding binding = TestBindings.create(List::of, TIMEOUT);
+		binding.register(this.manager, "manager");
 		this.locks.setTransactionBinding(binding);
 		this.locks.start();
 	}

@@ -211,9 +211,9 @@ class SharedLockTransactionTests {
 			this.readLock = this.locks.obtainReadWriteLock("key").readLock();
 			this.writeLock = this.locks.obtainReadWriteLock("key").writeLock();
 			List<TransactionFence> fences = List.of(new TransactionFence(new JdbcFence("dlock_fence"), database));
-			SpringTransactionBinding binding = new SpringTransactionBinding(() -> fences, Duration.ofMinutes(1));
+			SpringTransactionBinding binding = TestBindings.create(() -> fences, Duration.ofMinutes(1));
 			JdbcTransactionManager manager = new JdbcTransactionManager(database);
-			binding.register(manager);
+			binding.register(manager, "manager");
 			this.transaction = new TransactionTemplate(manager);
 			this.locks.setTransactionBinding(binding);
 			this.locks.start();

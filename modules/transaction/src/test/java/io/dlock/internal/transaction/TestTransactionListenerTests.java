@@ -57,13 +57,13 @@ class TestTransactionListenerTests {
 
 		@Bean
 		SpringTransactionBinding binding() {
-			return new SpringTransactionBinding(List::of, Duration.ofMinutes(1));
+			return TestBindings.create(List::of, Duration.ofMinutes(1));
 		}
 
 		@Bean
 		JdbcTransactionManager transactionManager(SpringTransactionBinding binding) {
 			JdbcTransactionManager manager = new JdbcTransactionManager(new DriverManagerDataSource("jdbc:h2:mem:"));
-			binding.register(manager);
+			binding.register(manager, "manager");
 			return manager;
 		}
 

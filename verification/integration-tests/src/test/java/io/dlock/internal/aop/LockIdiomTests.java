@@ -16,6 +16,7 @@ import io.dlock.StaleLockException;
 import io.dlock.annotation.WithLock;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.transaction.SpringTransactionBinding;
+import io.dlock.internal.transaction.TestBindings;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -56,8 +57,8 @@ class LockIdiomTests {
 
 	@BeforeEach
 	void joinTransactions() {
-		SpringTransactionBinding binding = new SpringTransactionBinding(List::of, AopTestContext.TIMEOUT);
-		binding.register(this.transactions);
+		SpringTransactionBinding binding = TestBindings.create(List::of, AopTestContext.TIMEOUT);
+		binding.register(this.transactions, "transactions");
 		this.locks.setTransactionBinding(binding);
 	}
 

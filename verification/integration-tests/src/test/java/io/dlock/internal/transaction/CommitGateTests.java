@@ -600,7 +600,7 @@ class CommitGateTests {
 
 	private static JpaTransactionManager createManager(EntityManagerFactory entityManagers) {
 		JpaTransactionManager manager = new JpaTransactionManager(entityManagers);
-		first.context.getBean(SpringTransactionBinding.class).register(manager);
+		first.context.getBean(SpringTransactionBinding.class).register(manager, "manager");
 		return manager;
 	}
 
@@ -677,7 +677,7 @@ class CommitGateTests {
 			this.dataSource = new SingleConnectionDataSource((Connection) intercept(connection, rewriter), true);
 			this.jdbc = new JdbcTemplate(this.dataSource);
 			DataSourceTransactionManager manager = new DataSourceTransactionManager(this.dataSource);
-			first.context.getBean(SpringTransactionBinding.class).register(manager);
+			first.context.getBean(SpringTransactionBinding.class).register(manager, "manager");
 			this.transaction = new TransactionTemplate(manager);
 			this.transaction.setIsolationLevel(TransactionDefinition.ISOLATION_READ_COMMITTED);
 		}

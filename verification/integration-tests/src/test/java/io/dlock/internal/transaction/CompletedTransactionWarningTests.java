@@ -162,7 +162,7 @@ class CompletedTransactionWarningTests {
 
 		@Bean
 		SpringTransactionBinding binding() {
-			return new SpringTransactionBinding(List::of, Duration.ofHours(1));
+			return TestBindings.create(List::of, Duration.ofHours(1));
 		}
 
 		@Bean

@@ -354,7 +354,7 @@ class LateLockTests {
 	private TransactionTemplate observedTransaction(Observer observer) {
 		DataSourceTransactionManager manager = new DataSourceTransactionManager(
 				observe(this.context.getBean(DataSource.class), DataSource.class, observer));
-		this.context.getBean(SpringTransactionBinding.class).register(manager);
+		this.context.getBean(SpringTransactionBinding.class).register(manager, "manager");
 		return new TransactionTemplate(manager);
 	}
 

@@ -222,7 +222,7 @@ class ProtectedWorkTests {
 		@Bean
 		SpringTransactionBinding binding(DataSource dataSource) {
 			List<TransactionFence> fences = List.of(new TransactionFence(new JdbcFence("dlock_fence"), dataSource));
-			return new SpringTransactionBinding(() -> fences, Duration.ofHours(1));
+			return TestBindings.create(() -> fences, Duration.ofHours(1));
 		}
 
 	}

@@ -83,8 +83,8 @@ class TrailingWorkTests {
 		this.pool.setJdbcUrl(server.url());
 		this.pool.setUsername("dlock");
 		this.pool.setMinimumIdle(1);
-		SpringTransactionBinding binding = new SpringTransactionBinding(List::of, Duration.ofHours(1));
-		binding.register(this.manager);
+		SpringTransactionBinding binding = TestBindings.create(List::of, Duration.ofHours(1));
+		binding.register(this.manager, "manager");
 		this.locks.registry().setTransactionBinding(binding);
 		this.locks.registry().start();
 	}

@@ -317,7 +317,7 @@ class TransactionOutcomeTests {
 			}
 
 		};
-		application.binding.register(manager);
+		application.binding.register(manager, "manager");
 		Booking booking = new Booking();
 		booking.onFlush = () -> Fault.LOST_LEASE.inject(application);
 		assertThatExceptionOfType(StaleLockException.class)
@@ -364,7 +364,7 @@ class TransactionOutcomeTests {
 			}
 
 		});
-		application.binding.register(manager);
+		application.binding.register(manager, "manager");
 		Runnable stale = () -> new TransactionTemplate(manager).executeWithoutResult((status) -> {
 			book(application, "inner");
 			Fault.OTHER_HOLDER.inject(application);

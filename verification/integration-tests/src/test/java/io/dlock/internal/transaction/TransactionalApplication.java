@@ -94,7 +94,7 @@ final class TransactionalApplication {
 		this.jdbc = new JdbcTemplate(this.pool);
 		this.entities = SharedEntityManagerCreator.createSharedEntityManager(this.jpa.getObject());
 		List<TransactionFence> fences = List.of(new TransactionFence(new JdbcFence("dlock_fence"), this.pool));
-		this.binding = new SpringTransactionBinding(() -> fences, Duration.ofHours(1));
+		this.binding = TestBindings.create(() -> fences, Duration.ofHours(1));
 		this.context.locks.registry().setTransactionBinding(this.binding);
 		this.context.beans.registerBean(SpringTransactionBinding.class, () -> this.binding);
 		this.context.beans.registerBean(TransactionManagerPostProcessor.class);
