@@ -43,13 +43,14 @@ public final class UnfencedCommitWarning {
 		}
 		Logger logger = logger(this.managerName);
 		String name = transaction.getTransactionName();
-		logger
-			.warn("Transaction '{}' of manager '{}' ran under lock '{}' but was not fenced, so two overlapping holders"
-					+ " can both commit. Set dlock.fence.table, and list the DataSource bean of each manager in"
-					+ " dlock.fence.data-sources. Configure a custom EntityManagerFactory with a listed DataSource"
-					+ " and a JpaVendorAdapter. JTA transactions cannot be fenced, nor can those whose manager hides"
-					+ " its connection from Spring. If this manager needs no fencing," + " set logging.level.{}=off",
-					name.isEmpty() ? "(unnamed)" : name, this.managerName, key, logger.getName());
+		logger.warn(
+				"""
+						Transaction '{}' of manager '{}' ran under lock '{}' but was not fenced, so two overlapping holders can both \
+						commit. Set dlock.fence.table, and list the DataSource bean of each manager in dlock.fence.data-sources. \
+						Configure a custom EntityManagerFactory with a listed DataSource and a JpaVendorAdapter. JTA transactions \
+						cannot be fenced, nor can those whose manager hides its connection from Spring. If this manager needs no \
+						fencing, set logging.level.{}=off""",
+				name.isEmpty() ? "(unnamed)" : name, this.managerName, key, logger.getName());
 	}
 
 	static Logger logger(String managerName) {
