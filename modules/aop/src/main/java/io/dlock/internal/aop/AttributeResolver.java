@@ -185,28 +185,21 @@ public final class AttributeResolver {
 		return options.withMaxHold(maxHold);
 	}
 
-	Duration parseWaitTimeout(String value) {
+	WaitTimeout parseWaitTimeout(String value, Class<? extends Annotation> annotationType, Method method) {
 		Duration declared = parseOptionalDuration("waitTimeout", value);
 		if (declared != null) {
-			return declared;
+			return new WaitTimeout(declared, "waitTimeout of " + LockAttribute.describe(annotationType, method));
 		}
-		return Objects.requireNonNullElse(properties().get(LockRequest.TIMEOUT_PROPERTY, Duration.class),
-				RegistrySettings.DEFAULT_WAIT_TIMEOUT);
-	}
-
-	/** Names what has set the result of {@link #parseWaitTimeout}. */
-	String describeWaitTimeout(String value, Class<? extends Annotation> annotationType, Method method) {
-		return (parseOptionalDuration("waitTimeout", value) != null)
-				? "waitTimeout of " + LockAttribute.describe(annotationType, method) : LockRequest.TIMEOUT_PROPERTY;
+		Duration configured = properties().get(LockRequest.TIMEOUT_PROPERTY, Duration.class);
+		return new WaitTimeout(Objects.requireNonNullElse(configured, RegistrySettings.DEFAULT_WAIT_TIMEOUT),
+				LockRequest.TIMEOUT_PROPERTY);
 	}
 
 	private PropertyLookup properties() {
-		PropertyLookup properties = this.properties;
-		if (properties == null) {
-			properties = new PropertyLookup(this.beanFactory);
-			this.properties = properties;
+		if (this.properties == null) {
+			this.properties = new PropertyLookup(this.beanFactory);
 		}
-		return properties;
+		return this.properties;
 	}
 
 	public @Nullable Duration parseOptionalDuration(String attribute, String value) {
@@ -277,6 +270,10 @@ public final class AttributeResolver {
 
 	public ConfigurableListableBeanFactory beanFactory() {
 		return this.beanFactory;
+	}
+
+	/** How long a call waits, and the name of the attribute or property that says so. */
+	record WaitTimeout(Duration duration, String setting) {
 	}
 
 }

@@ -1,11 +1,11 @@
 package io.dlock.internal.aop;
 
 import java.lang.reflect.Method;
-import java.time.Duration;
 
 import io.dlock.LockOptions;
 import io.dlock.annotation.WithPermit;
 import io.dlock.internal.aop.AdmissionAttribute.RequestFactory;
+import io.dlock.internal.aop.AttributeResolver.WaitTimeout;
 
 /**
  * Turns a {@link WithPermit} annotation into an {@link AdmissionAttribute}.
@@ -29,12 +29,11 @@ final class WithPermitAnnotationParser implements LockAnnotationParser<WithPermi
 		String name = bean.localId(method);
 		KeyTemplate key = resolver.parseKey(WithPermit.class, template, method);
 		int permits = parsePermits(annotation.permits(), resolver);
-		Duration timeout = resolver.parseWaitTimeout(annotation.waitTimeout());
-		String setting = resolver.describeWaitTimeout(annotation.waitTimeout(), WithPermit.class, method);
+		WaitTimeout timeout = resolver.parseWaitTimeout(annotation.waitTimeout(), WithPermit.class, method);
 		LockOptions options = resolver.parseLockOptions(annotation.maxHold(), false);
 		RequestFactory factory = (registry, arguments) -> registry
 			.obtainSemaphore(key.evaluate(arguments), permits, options, name)
-			.request(timeout, setting);
+			.request(timeout.duration(), timeout.setting());
 		return new AdmissionAttribute(WithPermit.class, method, name, "dlock.permit.call", factory);
 	}
 

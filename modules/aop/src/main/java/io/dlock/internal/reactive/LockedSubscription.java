@@ -2,6 +2,7 @@ package io.dlock.internal.reactive;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -147,13 +148,11 @@ public final class LockedSubscription<T> {
 
 	private List<Lease> heldLeases(List<String> keys) {
 		List<Lease> leases = new ArrayList<>();
-		if (this.caller != null) {
-			leases.addAll(this.caller.allLeases());
-			leases.addAll(this.caller.allPermits());
-		}
-		if (this.blockingCaller != null) {
-			leases.addAll(this.blockingCaller.allLeases());
-			leases.addAll(this.blockingCaller.allPermits());
+		for (CallContext call : Arrays.asList(this.caller, this.blockingCaller)) {
+			if (call != null) {
+				leases.addAll(call.allLeases());
+				leases.addAll(call.allPermits());
+			}
 		}
 		if (this.transaction != null) {
 			leases.addAll(this.transaction.leasesOf(keys));

@@ -25,6 +25,7 @@ import io.dlock.internal.core.TransactionalLease;
 import io.dlock.internal.sql.AdvisoryLocks;
 import io.dlock.internal.sql.SqlErrors;
 import io.dlock.internal.store.StoredText;
+import io.dlock.internal.transaction.CommitVerifier;
 import io.r2dbc.spi.Connection;
 import io.r2dbc.spi.IsolationLevel;
 import io.r2dbc.spi.R2dbcException;
@@ -287,7 +288,7 @@ final class R2dbcTransaction {
 		for (TransactionalLease lease : leases()) {
 			LockLostException loss = lease.lossException();
 			if (loss != null) {
-				throw ReactiveTransactionLeases.toRetryable(loss);
+				throw CommitVerifier.toRetryable(loss);
 			}
 		}
 	}
