@@ -2,6 +2,7 @@ package io.dlock.autoconfigure;
 
 import io.dlock.internal.actuate.JobMetrics;
 import io.dlock.internal.actuate.LockMetrics;
+import io.dlock.internal.job.execution.ExecutionClaimer;
 import io.dlock.internal.job.operations.JobPoller;
 import io.dlock.internal.lifecycle.LockEngine;
 import io.dlock.internal.worker.WorkerSupervisor;
@@ -38,8 +39,8 @@ public final class DlockMetricsAutoConfiguration {
 
 	@Bean
 	@ConditionalOnBean(JobPoller.class)
-	JobMetrics dlockJobMetrics(JobPoller jobs, WorkerSupervisor workers) {
-		return new JobMetrics(jobs, workers);
+	JobMetrics dlockJobMetrics(JobPoller jobs, ExecutionClaimer claimer, WorkerSupervisor workers) {
+		return new JobMetrics(jobs, claimer.repository(), workers);
 	}
 
 }

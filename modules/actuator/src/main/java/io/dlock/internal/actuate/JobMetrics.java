@@ -1,5 +1,6 @@
 package io.dlock.internal.actuate;
 
+import io.dlock.internal.job.history.JobStateRepository;
 import io.dlock.internal.job.operations.JobPoller;
 import io.dlock.internal.worker.WorkerSupervisor;
 import io.micrometer.core.instrument.FunctionCounter;
@@ -16,15 +17,19 @@ public final class JobMetrics implements MeterBinder {
 
 	private final JobPoller jobs;
 
+	private final JobStateRepository repository;
+
 	private final WorkerSupervisor workers;
 
 	/**
 	 * Creates a binder.
 	 * @param jobs the jobs of the application context
+	 * @param repository the state of those jobs
 	 * @param workers the workers of the application context
 	 */
-	public JobMetrics(JobPoller jobs, WorkerSupervisor workers) {
+	public JobMetrics(JobPoller jobs, JobStateRepository repository, WorkerSupervisor workers) {
 		this.jobs = jobs;
+		this.repository = repository;
 		this.workers = workers;
 	}
 
@@ -48,7 +53,7 @@ public final class JobMetrics implements MeterBinder {
 			.description("Whether the job is overdue or has failed since its last successful execution")
 			.tag(NAME_TAG, name)
 			.register(registry);
-		FunctionCounter.builder("dlock.job.skipped", this.jobs, (source) -> source.skippedCount(name))
+		FunctionCounter.builder("dlock.job.skipped", this.repository, (source) -> source.skippedCount(name))
 			.description("Number of scheduled executions that were skipped because the job was still running")
 			.tag(NAME_TAG, name)
 			.register(registry);

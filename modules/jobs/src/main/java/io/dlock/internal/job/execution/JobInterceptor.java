@@ -69,13 +69,10 @@ public final class JobInterceptor implements LockInterceptor {
 		String key = job.keyTemplate().evaluate(invocation.getArguments());
 		ClaimResult result = claim(job, key, invocation);
 		ExecutionClaim claim = result.claim();
-		Lease lease = null;
-		if (claim != null) {
-			lease = claim.lease();
+		if (claim == null && result.isScheduled()) {
+			return job.skippedResult();
 		}
-		else if (!result.isScheduled()) {
-			lease = tryAcquire(job, key);
-		}
+		Lease lease = (claim != null) ? claim.lease() : tryAcquire(job, key);
 		if (lease == null) {
 			return job.skippedResult();
 		}
