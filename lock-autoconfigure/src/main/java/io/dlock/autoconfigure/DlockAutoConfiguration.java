@@ -14,7 +14,6 @@ import io.dlock.internal.diagnostics.DurationUnitValidator;
 import io.dlock.internal.diagnostics.HostName;
 import io.dlock.internal.diagnostics.PropertyNameValidator;
 import io.dlock.internal.diagnostics.StartupHints;
-import io.dlock.internal.diagnostics.StartupHints.StoreInUse;
 import io.dlock.internal.lifecycle.ContextEventDispatcher;
 import io.dlock.internal.lifecycle.CurrentRequest;
 import io.dlock.internal.lifecycle.InternalBeansPostProcessor;
@@ -35,12 +34,10 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.SearchStrategy;
 import org.springframework.boot.autoconfigure.context.LifecycleProperties;
-import org.springframework.boot.context.event.ApplicationReadyEvent;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationEventPublisher;
-import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Conditional;
@@ -186,32 +183,7 @@ public final class DlockAutoConfiguration {
 	@Bean
 	@ConditionalOnBean(value = LockEngine.class, search = SearchStrategy.CURRENT)
 	StartupHints dlockStartupHints(ConfigurableApplicationContext context, DlockProperties properties) {
-		return new StartupHints(context, storeInUse(context), properties.leaderElection().keys(),
-				properties.workers().enabled());
-	}
-
-	private static StoreInUse storeInUse(ApplicationContext context) {
-		if (context.containsLocalBean(JdbcStoreConfiguration.class.getName())) {
-			return StoreInUse.JDBC;
-		}
-		return context.containsLocalBean(RedisStoreConfiguration.class.getName()) ? StoreInUse.REDIS : StoreInUse.OTHER;
-	}
-
-	/** Joins the configured elections, but only in the context that owns the registry. */
-	@Bean
-	@ConditionalOnBean(value = LockEngine.class, search = SearchStrategy.CURRENT)
-	@Lazy(false)
-	@SuppressWarnings("ReferenceEquality") // Ignores other contexts.
-	ApplicationListener<ApplicationReadyEvent> dlockLeaderElections(ConfigurableApplicationContext context,
-			LockEngine engine, DlockProperties properties) {
-		ApplicationListener<ApplicationReadyEvent> listener = (event) -> {
-			if (event.getApplicationContext() == context && !context.isClosed()) {
-				properties.leaderElection().keys().forEach(engine.registry()::joinElection);
-			}
-		};
-		// Run before the application's @EventListener methods, which may block.
-		context.addApplicationListener(listener);
-		return listener;
+		return new StartupHints(context, properties.leaderElection().keys(), properties.workers().enabled());
 	}
 
 	/**

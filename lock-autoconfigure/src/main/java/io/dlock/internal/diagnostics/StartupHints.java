@@ -65,28 +65,23 @@ public class StartupHints implements ApplicationListener<ContextRefreshedEvent> 
 
 	private final ApplicationBeans beans;
 
-	private final StoreInUse store;
-
 	private final List<String> electionKeys;
 
 	private final boolean workersEnabled;
 
-	public StartupHints(ConfigurableApplicationContext context, StoreInUse store, List<String> electionKeys,
-			boolean workersEnabled) {
+	public StartupHints(ConfigurableApplicationContext context, List<String> electionKeys, boolean workersEnabled) {
 		this.context = context;
 		this.beans = new ApplicationBeans(context.getBeanFactory());
-		this.store = store;
 		this.electionKeys = electionKeys;
 		this.workersEnabled = workersEnabled;
 	}
 
 	@Override
-	@SuppressWarnings("ReferenceEquality") // Ignores other contexts.
 	public void onApplicationEvent(ContextRefreshedEvent event) {
 		if (this.context.isClosed()) {
 			return; // An earlier listener has closed it.
 		}
-		if (event.getApplicationContext() != this.context) {
+		if (!this.context.equals(event.getApplicationContext())) {
 			if (event.getApplicationContext() instanceof ConfigurableApplicationContext child && !child.isClosed()) {
 				reportChildContext(child);
 			}
@@ -95,10 +90,11 @@ public class StartupHints implements ApplicationListener<ContextRefreshedEvent> 
 		// An @EventListener method fails if an earlier listener has closed the context.
 		this.context.addApplicationListener(
 				GenericApplicationListener.forEventType(ApplicationReadyEvent.class, this::onReady));
-		if (this.store == StoreInUse.JDBC) {
+		// Each of these beans exists only with one of dlock's own stores.
+		if (this.context.containsLocalBean("dlockLockDatabase")) {
 			reportIgnoredProperties(REDIS_PROPERTIES, "the database", "redis");
 		}
-		if (this.store == StoreInUse.REDIS) {
+		if (this.context.containsLocalBean("dlockConnectionFactoryPrerequisite")) {
 			reportIgnoredProperties(JDBC_PROPERTIES, "Redis", "jdbc");
 		}
 		reportSharedBean("dlockRedisConnectionFactory",
@@ -155,9 +151,8 @@ public class StartupHints implements ApplicationListener<ContextRefreshedEvent> 
 		}
 	}
 
-	@SuppressWarnings("ReferenceEquality") // Ignores other contexts.
 	private void onReady(ApplicationReadyEvent event) {
-		if (event.getApplicationContext() != this.context || this.context.isClosed()) {
+		if (!this.context.equals(event.getApplicationContext()) || this.context.isClosed()) {
 			return;
 		}
 		boolean candidate = this.context.getBean(LockEngine.class).registry().hasLeaderships()
@@ -244,13 +239,6 @@ public class StartupHints implements ApplicationListener<ContextRefreshedEvent> 
 		}
 		Thread[] threads = new Thread[2 * root.activeCount()];
 		return Arrays.stream(threads, 0, root.enumerate(threads));
-	}
-
-	/** The store that was configured, which may be the application's own. */
-	public enum StoreInUse {
-
-		REDIS, JDBC, OTHER
-
 	}
 
 }

@@ -14,8 +14,8 @@ import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 
 /**
- * Starts job polling and workers once the application is ready. Events from child
- * contexts are ignored.
+ * Starts job polling, workers and the configured leader elections once the application is
+ * ready. Events from child contexts are ignored.
  */
 public class BackgroundWorkStarter implements ApplicationListener<SpringApplicationEvent> {
 
@@ -30,7 +30,6 @@ public class BackgroundWorkStarter implements ApplicationListener<SpringApplicat
 
 	private final boolean workersEnabled;
 
-	/** Listed in the warning about slow application runners. */
 	private final List<String> electionKeys;
 
 	public BackgroundWorkStarter(ConfigurableApplicationContext context, JobPoller poller, WorkerSupervisor workers,
@@ -43,18 +42,22 @@ public class BackgroundWorkStarter implements ApplicationListener<SpringApplicat
 	}
 
 	@Override
-	@SuppressWarnings("ReferenceEquality") // Ignores other contexts.
 	public void onApplicationEvent(SpringApplicationEvent event) {
 		if (this.context.isClosed()) {
 			return; // An earlier listener has closed it.
 		}
-		if (event instanceof ApplicationStartedEvent started && started.getApplicationContext() == this.context) {
+		if (event instanceof ApplicationStartedEvent started && this.context.equals(started.getApplicationContext())) {
 			this.poller.startWithin(RUNNER_TIMEOUT, this::waitingForRunners);
 		}
-		if (event instanceof ApplicationReadyEvent ready && ready.getApplicationContext() == this.context) {
+		if (event instanceof ApplicationReadyEvent ready && this.context.equals(ready.getApplicationContext())) {
 			this.poller.start();
 			if (this.workersEnabled) {
 				this.workers.onApplicationReady();
+			}
+			// Only the context that owns the registry joins elections. A worker may
+			// already have closed it.
+			if (!this.context.isClosed() && this.context.containsLocalBean(LockEngine.BEAN_NAME)) {
+				this.electionKeys.forEach(this.context.getBean(LockEngine.class).registry()::joinElection);
 			}
 		}
 	}

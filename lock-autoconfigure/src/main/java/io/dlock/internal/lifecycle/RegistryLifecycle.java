@@ -137,9 +137,8 @@ public class RegistryLifecycle implements SmartLifecycle {
 
 	/** Withdraws from leader elections. Requests and jobs can still acquire locks. */
 	@EventListener
-	@SuppressWarnings("ReferenceEquality") // Ignores other contexts.
 	void onClosed(ContextClosedEvent event) {
-		if (event.getApplicationContext() == this.context) {
+		if (this.context.equals(event.getApplicationContext())) {
 			this.registry.drain();
 		}
 	}
