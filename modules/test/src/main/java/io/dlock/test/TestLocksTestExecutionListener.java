@@ -1,5 +1,7 @@
 package io.dlock.test;
 
+import java.util.function.Consumer;
+
 import io.dlock.internal.testsupport.ContextLocksResetter;
 
 import org.springframework.test.context.TestContext;
@@ -22,19 +24,17 @@ class TestLocksTestExecutionListener extends AbstractTestExecutionListener {
 
 	@Override
 	public void beforeTestMethod(TestContext test) {
-		if (test.hasApplicationContext()) {
-			test.getApplicationContext()
-				.getBeanProvider(ContextLocksResetter.class)
-				.ifAvailable(ContextLocksResetter::beforeTest);
-		}
+		withResetter(test, ContextLocksResetter::beforeTest);
 	}
 
 	@Override
 	public void afterTestMethod(TestContext test) {
+		withResetter(test, ContextLocksResetter::afterTest);
+	}
+
+	private static void withResetter(TestContext test, Consumer<ContextLocksResetter> action) {
 		if (test.hasApplicationContext()) {
-			test.getApplicationContext()
-				.getBeanProvider(ContextLocksResetter.class)
-				.ifAvailable(ContextLocksResetter::afterTest);
+			test.getApplicationContext().getBeanProvider(ContextLocksResetter.class).ifAvailable(action);
 		}
 	}
 
