@@ -309,15 +309,20 @@ function explainEvent(event) {
 
 function renderSummary({ store, dlockEnabled, duplicatesWithDlock, duplicatesWithoutDlock }) {
 	find('#store b').textContent = store;
-	find('#duplicates-with b').textContent = duplicatesWithDlock;
+	renderDuplicates('#duplicates-with', duplicatesWithDlock);
 	find('#duplicates-with b').classList.toggle('nonzero', duplicatesWithDlock > 0);
-	find('#duplicates-without b').textContent = duplicatesWithoutDlock;
+	renderDuplicates('#duplicates-without', duplicatesWithoutDlock);
 	find('#duplicates-without').hidden = dlockEnabled && duplicatesWithoutDlock === 0;
 	find('#switch').setAttribute('aria-checked', dlockEnabled);
 	find('#switch span').textContent = dlockEnabled ? 'dlock enabled' : 'dlock disabled';
 	find('#code').className = dlockEnabled ? '' : 'off';
 	find('#dashboard').href = url(instances.find(isOnline).port, '/actuator/dlock');
 	find('#title').lastChild.textContent = dlockEnabled ? 'Each invoice is sent once.' : 'All of them send every invoice.';
+}
+
+function renderDuplicates(selector, count) {
+	find(`${selector} b`).textContent = count;
+	find(`${selector} .noun`).textContent = count === 1 ? 'duplicate' : 'duplicates';
 }
 
 function renderInvoices({ invoices, deliveries }) {
