@@ -10,6 +10,7 @@ import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.LockStore.ReleaseRequest;
 import io.dlock.internal.store.LockStore.RenewRequest;
 import io.dlock.internal.store.RenewResult;
+import io.dlock.internal.store.StoredText;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -168,7 +169,7 @@ final class Grant {
 
 	/** Schedules a retry. A renewal with an unknown outcome extends nothing. */
 	void onRenewalFailed(Throwable failure, long now) {
-		this.renewalError = OutageTracker.messageOf(failure);
+		this.renewalError = StoredText.messageOf(failure);
 		this.renewAt = nextRetryAfter(now);
 	}
 

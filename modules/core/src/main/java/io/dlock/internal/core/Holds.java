@@ -84,10 +84,9 @@ final class Holds {
 	}
 
 	@Nullable Hold findLocked(String key, LockKind mode) {
-		List<Hold> holds = of(key);
-		for (int i = holds.size() - 1; i >= 0; i--) {
-			if (holds.get(i).lockedAs() == mode) {
-				return holds.get(i);
+		for (Hold hold : of(key).reversed()) {
+			if (hold.lockedAs() == mode) {
+				return hold;
 			}
 		}
 		return this.detached.stream()

@@ -50,25 +50,22 @@ final class LockFactory {
 
 	DistributedLock lock(String key, LockKind kind, LockOptions options, Duration minHold,
 			@Nullable Metadata metadata) {
-		return new DefaultDistributedLock(define(key, kind, options, minHold, metadata), () -> this.sessions.locks(key),
-				this.threadLeases, this.settings.waitTimeout());
+		validateKey(key);
+		int limit = (kind == LockKind.READ_LOCK) ? Integer.MAX_VALUE : LockStore.EXCLUSIVE;
+		return lock(new LeaseDefinition(key, kind, limit, ttlOf(options), options, minHold, metadata, null));
 	}
 
 	DistributedLock lockForFixedTerm(String key, Duration term, Duration minHold) {
-		validateKey(key);
-		return new DefaultDistributedLock(LeaseDefinition.forFixedTerm(key, term, minHold),
-				() -> this.sessions.locks(key), this.threadLeases, this.settings.waitTimeout());
+		return lock(LeaseDefinition.forFixedTerm(validateKey(key), term, minHold));
+	}
+
+	private DistributedLock lock(LeaseDefinition definition) {
+		return new DefaultDistributedLock(definition, () -> this.sessions.locks(definition.key()), this.threadLeases,
+				this.settings.waitTimeout(), ActiveLocks::enqueue);
 	}
 
 	Set<String> permitMethods() {
 		return Collections.unmodifiableSet(this.permitMethods);
-	}
-
-	private LeaseDefinition define(String key, LockKind kind, LockOptions options, Duration minHold,
-			@Nullable Metadata metadata) {
-		validateKey(key);
-		int limit = (kind == LockKind.READ_LOCK) ? Integer.MAX_VALUE : LockStore.EXCLUSIVE;
-		return new LeaseDefinition(key, kind, limit, ttlOf(options), options, minHold, metadata, null);
 	}
 
 	private Duration ttlOf(LockOptions options) {

@@ -138,25 +138,23 @@ final class SessionLifecycle {
 	synchronized void finishTerms(Duration gracePeriod) {
 		RegistrySession current = this.session;
 		if (current != null) {
-			resignLeaderships();
-			current.finishTerms(this.unfinishedTerms.values(), gracePeriod);
+			beginShutdown(current, gracePeriod, Duration.ZERO).finishTerms();
 		}
 	}
 
 	synchronized void finishWork(Duration gracePeriod, Duration timeout) {
 		RegistrySession current = this.session;
 		if (current != null) {
-			resignLeaderships();
-			current.finishWork(this.unfinishedTerms.values(), gracePeriod, timeout);
+			beginShutdown(current, gracePeriod, timeout).finishWork();
 		}
 	}
 
 	synchronized void stop(Duration gracePeriod, Duration timeout) {
 		RegistrySession current = this.session;
 		if (current != null) {
-			resignLeaderships();
+			GracefulShutdown shutdown = beginShutdown(current, gracePeriod, timeout);
 			try {
-				current.stop(this.unfinishedTerms.values(), gracePeriod, timeout);
+				shutdown.stop(current::close);
 			}
 			finally {
 				this.electionSession = null;
@@ -165,9 +163,11 @@ final class SessionLifecycle {
 		}
 	}
 
-	private void resignLeaderships() {
+	/** Resigns all leaderships, and starts the grace period. */
+	private GracefulShutdown beginShutdown(RegistrySession current, Duration gracePeriod, Duration timeout) {
 		drain();
 		this.unfinishedTerms.values().forEach(Term::end);
+		return current.beginShutdown(this.unfinishedTerms.values(), gracePeriod, timeout);
 	}
 
 	String instanceId() {

@@ -3,12 +3,15 @@ package io.dlock.internal.core;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 
 import io.dlock.internal.store.GrantId;
 import io.dlock.internal.store.LockStore;
+import org.jspecify.annotations.Nullable;
 
 /**
  * This instance as a client of the store, for one session. It issues the IDs of requests,
@@ -53,8 +56,18 @@ final class StoreClient {
 		this.maxSeenToken.accumulateAndGet(token, Math::max);
 	}
 
-	/** Sends a command. Anything the store throws, even an error, fails the stage. */
-	<T> CompletionStage<T> send(Function<LockStore, CompletionStage<T>> command) {
+	/** Sends a command, and passes its result or its unwrapped failure to the handler. */
+	<T> void send(Function<LockStore, CompletionStage<T>> command,
+			BiConsumer<@Nullable T, @Nullable Throwable> handler) {
+		// Unlike whenComplete, handle does not wrap each failure in a new exception.
+		var _ = start(command).handle((result, failure) -> {
+			handler.accept(result, (failure instanceof CompletionException) ? failure.getCause() : failure);
+			return true;
+		});
+	}
+
+	/** Anything the store throws, even an error, fails the stage. */
+	private <T> CompletionStage<T> start(Function<LockStore, CompletionStage<T>> command) {
 		try {
 			return Objects.requireNonNull(command.apply(this.store), "The store returned no stage");
 		}

@@ -64,6 +64,11 @@ public final class StoredText {
 		return toLine(text.substring(0, tail)) + toLine(text.substring(tail));
 	}
 
+	/** Returns the message of an exception, or else its type, as a log line. */
+	public static String messageOf(Throwable failure) {
+		return toLogLine((failure.getMessage() != null) ? failure.getMessage() : failure.toString());
+	}
+
 	/**
 	 * Unpaired surrogates all encode to the same bytes. The other characters could split
 	 * a record or forge a log line.

@@ -27,7 +27,8 @@ public final class PermitLeases {
 		DefaultDistributedLock lock = (DefaultDistributedLock) registry.obtain(key, options);
 		LeaseDefinition definition = new LeaseDefinition(key, LockKind.SEMAPHORE, permits, lock.definition().ttl(),
 				options, Duration.ZERO, null, null);
-		return new DefaultDistributedLock(definition, lock.session(), lock.threadLeases(), lock.waitTimeout());
+		return new DefaultDistributedLock(definition, lock.session(), lock.threadLeases(), lock.waitTimeout(),
+				lock.waiters());
 	}
 
 }
