@@ -117,7 +117,7 @@ public final class FenceTableVerifier {
 	}
 
 	/** If the query fails, its statement is closed with the connection. */
-	private static Statement execute(Connection connection, String sql, List<String> parameters) throws SQLException {
+	private static Statement execute(Connection connection, String sql, List<?> parameters) throws SQLException {
 		PreparedStatement statement = connection.prepareStatement(sql);
 		Dialect.of(connection).setQueryTimeout(statement, QUERY_TIMEOUT_SECONDS);
 		new ArgumentPreparedStatementSetter(parameters.toArray()).setValues(statement);

@@ -212,14 +212,4 @@ final class PostgresAdvisoryLocks implements AdvisoryLocks {
 		}
 	}
 
-	@Override
-	public boolean belongToSession() {
-		return false;
-	}
-
-	@Override
-	public void unlock(Connection connection, List<String> keys, boolean locked) {
-		// The end of the transaction has released the locks.
-	}
-
 }

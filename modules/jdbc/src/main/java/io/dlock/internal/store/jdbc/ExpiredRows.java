@@ -25,7 +25,7 @@ record ExpiredRows(LockTable table) {
 				this.table.dialect.limit("id > ? ORDER BY id", rows));
 		// H2's Oracle mode treats an empty string as NULL. A space also precedes all IDs.
 		String start = after.isEmpty() ? " " : after;
-		try (Statement statement = this.table.execute(StatementOption.MAY_BLOCK, sql, List.of(start));
+		try (Statement statement = this.table.connection.execute(sql, List.of(start));
 				ResultSet row = statement.getResultSet()) {
 			row.next();
 			return new Range(start, Objects.requireNonNullElse(row.getString(1), start), row.getInt(2) < rows);
@@ -36,24 +36,14 @@ record ExpiredRows(LockTable table) {
 	List<String> find(Range range) throws SQLException {
 		Instant now = this.table.readClock();
 		String query = "SELECT id FROM " + this.table.name + " WHERE ";
-		List<String> ids = queryIds(query + "id > ? AND id <= ? AND delete_after < ?",
+		List<String> ids = this.table.connection.readStrings(query + "id > ? AND id <= ? AND delete_after < ?",
 				List.of(range.after(), range.end(), now));
 		if (ids.isEmpty()) {
 			return ids;
 		}
 		// In MySQL, a locking query for the range would also lock the rows of held locks.
-		return queryIds(query + "id IN " + LockTable.placeholders(ids.size()) + " FOR UPDATE SKIP LOCKED", ids);
-	}
-
-	private List<String> queryIds(String sql, List<?> values) throws SQLException {
-		try (Statement statement = this.table.execute(StatementOption.MAY_BLOCK, sql, values);
-				ResultSet rows = statement.getResultSet()) {
-			List<String> ids = new ArrayList<>();
-			while (rows.next()) {
-				ids.add(rows.getString(1));
-			}
-			return ids;
-		}
+		String unlocked = "id IN " + LockTable.placeholders(ids.size()) + " FOR UPDATE SKIP LOCKED";
+		return this.table.connection.readStrings(query + unlocked, ids);
 	}
 
 	/** Deletes the rows that are still expired, and their rows in the fence table. */
@@ -74,7 +64,7 @@ record ExpiredRows(LockTable table) {
 			throws SQLException {
 		List<Object> values = new ArrayList<>(ids);
 		values.addFirst(cutoff);
-		this.table.update(StatementOption.MAY_BLOCK,
+		this.table.connection.update(StatementOption.MAY_BLOCK,
 				deleteFrom + " WHERE " + condition + " AND id IN " + LockTable.placeholders(ids.size()), values);
 	}
 

@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Finds out what has happened to the database server since an earlier connection.
  */
-record ServerDiagnostics(LockTable table, StoreListener listener) {
+record ServerDiagnostics(StoreConnection connection, String table, StoreListener listener) {
 
 	private static final Logger logger = LoggerFactory.getLogger(ServerDiagnostics.class);
 
@@ -27,10 +27,9 @@ record ServerDiagnostics(LockTable table, StoreListener listener) {
 	 * sends it to the primary.
 	 */
 	String serverIdentity() throws SQLException {
-		String sql = "SELECT %s, COUNT(*) FROM %s WHERE 1 = 0".formatted(this.table.dialect.serverIdentity(),
-				this.table.name);
-		try (Statement statement = this.table.execute(StatementOption.MAY_BLOCK, sql, List.of());
-				ResultSet row = statement.getResultSet()) {
+		String sql = "SELECT %s, COUNT(*) FROM %s WHERE 1 = 0".formatted(this.connection.dialect.serverIdentity(),
+				this.table);
+		try (Statement statement = this.connection.execute(sql, List.of()); ResultSet row = statement.getResultSet()) {
 			return row.next() ? String.valueOf(row.getString(1)) : "";
 		}
 		catch (SQLException ex) {
@@ -41,14 +40,13 @@ record ServerDiagnostics(LockTable table, StoreListener listener) {
 
 	/** Returns a value that changes with a failover, or an empty string. */
 	String datasetIdentity() throws SQLException {
-		try (Statement statement = this.table.execute(StatementOption.MAY_BLOCK,
-				"SELECT " + this.table.dialect.datasetIdentity(), List.of());
-				ResultSet row = statement.getResultSet()) {
+		String sql = "SELECT " + this.connection.dialect.datasetIdentity();
+		try (Statement statement = this.connection.execute(sql, List.of()); ResultSet row = statement.getResultSet()) {
 			return row.next() ? Objects.toString(row.getString(1), "") : "";
 		}
 		catch (SQLException ex) {
 			// Managed services such as Aurora reject the query with various errors.
-			if (!this.table.isAlive(-1)) {
+			if (!this.connection.isAlive(-1)) {
 				throw ex;
 			}
 			return "";
@@ -61,12 +59,12 @@ record ServerDiagnostics(LockTable table, StoreListener listener) {
 	 * every reconnect would otherwise leave another session behind.
 	 */
 	void assertNoAbandonedStatement() throws SQLException {
-		ActivityQuery query = this.table.dialect.activityQuery(this.table.name, this.table.statementComment);
+		ActivityQuery query = this.connection.dialect.activityQuery(this.table, this.connection.statementComment);
 		if (query == null) {
 			return;
 		}
-		try (Statement statement = this.table.prepareAndExecute(StatementOption.AS_LOGIN_USER, query.sql(), List.of());
-				ResultSet running = statement.getResultSet()) {
+		try (Statement statement = this.connection.prepareAndExecute(StatementOption.AS_LOGIN_USER, query.sql(),
+				List.of()); ResultSet running = statement.getResultSet()) {
 			while (running.next()) {
 				if (String.valueOf(running.getString("info")).contains(query.marker())) {
 					// Without an SQL state, this does not count as a rejected login.

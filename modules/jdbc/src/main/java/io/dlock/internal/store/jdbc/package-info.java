@@ -15,7 +15,7 @@
  * <li>{@code StatementBatcher} and {@code RowOperation} batch the commands and retry
  * conflicts.
  * <li>{@code LockTable}, {@code ExpiredRows}, {@code ServerDiagnostics} and each
- * {@code StoreDialect} contain the SQL.
+ * {@code StoreDialect} contain the SQL, which a {@code StoreConnection} executes.
  * <li>{@code JdbcConnector} and {@code ConnectionRefresher} open and replace the
  * connection. {@code UnpooledDataSource} connects like the application's pool, and
  * {@code SchemaVerifier} checks the tables.

@@ -234,9 +234,9 @@ class JdbcLockStoreTests {
 			this.one.acquire(KEY, 1, LONG_TTL);
 			insertExpiredRows(1100);
 			this.store.database.update("INSERT INTO dlock_fence SELECT id, version, version FROM dlock_locks");
-			try (LockTable table = openTable()) {
+			try (StoreConnection session = openSession()) {
 				// As on an idle instance, the connection has not read anything yet.
-				assertThat(cleanUp(table)).isEqualTo(3);
+				assertThat(cleanUp(session)).isEqualTo(3);
 			}
 			assertThat(this.store.database.queryForList("SELECT id FROM dlock_locks", String.class))
 				.isEqualTo(this.store.database.queryForList("SELECT id FROM dlock_fence", String.class))
@@ -247,10 +247,10 @@ class JdbcLockStoreTests {
 		@Test
 		void cleanupSkipsALockedRow() throws SQLException {
 			insertExpiredRows(600);
-			try (LockTable table = openTable(); Connection other = this.store.pool.getConnection()) {
+			try (StoreConnection session = openSession(); Connection other = this.store.pool.getConnection()) {
 				other.setAutoCommit(false);
 				other.createStatement().execute("UPDATE dlock_locks SET job_state = '' WHERE id = '1'");
-				cleanUp(table);
+				cleanUp(session);
 				other.rollback();
 			}
 			assertThat(this.store.database.queryForList("SELECT id FROM dlock_locks", String.class))
@@ -268,8 +268,8 @@ class JdbcLockStoreTests {
 			StoreClient four = start("app:safe", new JdbcLockStore(JdbcStoreFixture.settings(safe, LONG_TTL)));
 			AcquireResult.Granted granted = four.acquire(KEY, 1, LONG_TTL);
 			assertThat(four.renew(four.renewal(KEY, 1, granted, LONG_TTL))).isEqualTo(new RenewResult.Renewed());
-			try (LockTable table = new LockTable(safe.getConnection(), "dlock_locks", "app:four")) {
-				cleanUp(table);
+			try (StoreConnection session = new StoreConnection(safe.getConnection(), "app:four")) {
+				cleanUp(session);
 			}
 			assertThat(this.store.database.update("DELETE FROM dlock_fence")).as("remaining fence rows").isZero();
 			assertThat(this.store.database.queryForList("SELECT name FROM dlock_locks", String.class))
@@ -282,11 +282,12 @@ class JdbcLockStoreTests {
 					IntStream.range(0, count).mapToObj((i) -> new Object[] { i }).toList());
 		}
 
-		LockTable openTable() throws SQLException {
-			return new LockTable(this.store.pool.getConnection(), "dlock_locks", "app:four");
+		StoreConnection openSession() throws SQLException {
+			return new StoreConnection(this.store.pool.getConnection(), "app:four");
 		}
 
-		int cleanUp(LockTable table) {
+		int cleanUp(StoreConnection session) throws SQLException {
+			LockTable table = new LockTable(session, "dlock_locks");
 			return TableScanTests.cleanUp(
 					new TableCleaner(JdbcStoreFixture.settings(this.store.pool, LONG_TTL), new RecordingListener()),
 					table);
@@ -455,12 +456,12 @@ class JdbcLockStoreTests {
 		@EnumSource
 		void listingAndCleanupWorkInEveryCompatibilityMode(ModeEnum mode) throws SQLException {
 			this.store.database.execute("SET MODE " + mode);
-			try (LockTable table = openTable()) {
+			try (StoreConnection session = openSession()) {
 				this.one.acquire(KEY, 1, LONG_TTL);
 				this.one.acquire("another", 2, LONG_TTL);
-				assertThat(table.readHeld(1)).hasSize(1);
+				assertThat(new LockTable(session, "dlock_locks").readHeld(1)).hasSize(1);
 				insertExpiredRows(3);
-				cleanUp(table);
+				cleanUp(session);
 				assertThat(this.store.database.queryForList("SELECT name FROM dlock_locks", String.class))
 					.containsExactlyInAnyOrder(KEY, "another");
 			}
@@ -590,9 +591,9 @@ class JdbcLockStoreTests {
 				.runAsync(() -> SERVER.execute("SELECT SLEEP(9) AS dlock_locks"), ThreadPerTask.EXECUTOR);
 			CompletableFuture<Void> abandoned = CompletableFuture
 				.runAsync(() -> SERVER.execute("SELECT SLEEP(3) /* dlock app:four */"), ThreadPerTask.EXECUTOR);
-			try (LockTable table = new LockTable(this.store.database.getDataSource().getConnection(), "dlock_locks",
+			try (StoreConnection connection = new StoreConnection(this.store.database.getDataSource().getConnection(),
 					"app:four")) {
-				ServerDiagnostics server = new ServerDiagnostics(table, new RecordingListener());
+				ServerDiagnostics server = new ServerDiagnostics(connection, "dlock_locks", new RecordingListener());
 				await().untilAsserted(
 						() -> assertThatThrownBy(server::assertNoAbandonedStatement).hasMessageContaining("sleep"));
 				abandoned.join();

@@ -54,22 +54,23 @@ class TableScanTests {
 		SchemaScripts.run(this.dataSource);
 		this.database.update("INSERT INTO dlock_locks (id, name, version, delete_after)"
 				+ " SELECT 10000 + x, x, x, '2999-01-01' FROM SYSTEM_RANGE(1, ?)", ROWS);
-		this.table = spy(new LockTable(connection, "dlock_locks", "app:one"));
+		this.table = new LockTable(spy(new StoreConnection(connection, "app:one")), "dlock_locks");
 		doAnswer((call) -> {
-			try (Statement statement = this.table.execute(call.getArgument(0), "EXPLAIN ANALYZE " + call.getArgument(1),
-					call.getArgument(2)); ResultSet plan = statement.getResultSet()) {
+			try (Statement statement = this.table.connection.execute(call.getArgument(0),
+					"EXPLAIN ANALYZE " + call.getArgument(1), call.getArgument(2));
+					ResultSet plan = statement.getResultSet()) {
 				plan.next();
 				SCAN_COUNT.matcher(plan.getString(1))
 					.results()
 					.forEach((count) -> this.examinedRows.add(Integer.valueOf(count.group(1))));
 			}
 			return call.callRealMethod();
-		}).when(this.table).execute(any(), startsWith("SELECT"), any());
+		}).when(this.table.connection).execute(any(), startsWith("SELECT"), any());
 	}
 
 	@AfterEach
 	void closeDatabase() {
-		this.table.close();
+		this.table.connection.close();
 	}
 
 	@ParameterizedTest
@@ -86,7 +87,7 @@ class TableScanTests {
 	void cleanupRetriesTheFenceRowsOfDeletedLocks() throws SQLException {
 		expire("MOD(version, 2000) = 1");
 		doThrow(new SQLException("Deadlock")).doCallRealMethod()
-			.when(this.table)
+			.when(this.table.connection)
 			.execute(any(), startsWith("DELETE FROM dlock_fence"), any());
 		cleanUp(this.cleaner, this.table);
 		assertThat(count("dlock_fence")).isZero();

@@ -289,8 +289,9 @@ class SchemaInitializationTests {
 		@MethodSource("soundTables")
 		void soundTableIsUsable(String regex, String replacement) throws Exception {
 			assertThat(createTables("dlock_", regex, replacement)).isTrue();
-			try (LockTable table = new LockTable(this.dataSource.getConnection(), "dlock_locks", "app:one");
+			try (StoreConnection session = new StoreConnection(this.dataSource.getConnection(), "app:one");
 					Connection other = this.server.connect()) {
+				LockTable table = new LockTable(session, "dlock_locks");
 				new SchemaVerifier(settings(this.dataSource, SchemaInitializationMode.NEVER), table,
 						new TableValidator(Runnable::run))
 					.verify();
@@ -435,8 +436,9 @@ class SchemaInitializationTests {
 			TimeZone original = TimeZone.getDefault();
 			TimeZone.setDefault(TimeZone.getTimeZone("Europe/Berlin"));
 			try (Connection connection = this.dataSource.getConnection();
-					LockTable table = new LockTable(connection, "dlock_locks", "app:one")) {
-				table.execute(StatementOption.NONE, setTimeZone(), List.of()).close();
+					StoreConnection session = new StoreConnection(connection, "app:one")) {
+				LockTable table = new LockTable(session, "dlock_locks");
+				session.execute(StatementOption.NONE, setTimeZone(), List.of()).close();
 				LockRow missing = table.read(List.of("stock")).get("stock");
 				assertThat(Duration.between(missing.now(), Instant.now()).abs()).isLessThan(Duration.ofMinutes(5));
 				table.write(List.of(missing.change(1, state)));
@@ -451,7 +453,8 @@ class SchemaInitializationTests {
 		}
 
 		private static void initialize(DataSource dataSource, SchemaInitializationMode mode) throws SQLException {
-			try (LockTable table = new LockTable(dataSource.getConnection(), "dlock_locks", "app:one")) {
+			try (StoreConnection session = new StoreConnection(dataSource.getConnection(), "app:one")) {
+				LockTable table = new LockTable(session, "dlock_locks");
 				new SchemaVerifier(settings(dataSource, mode), table, new TableValidator(Runnable::run)).verify();
 			}
 		}
