@@ -4,8 +4,6 @@ import java.time.Duration;
 import java.util.function.Consumer;
 
 import io.dlock.internal.store.LockStore;
-import io.dlock.internal.store.StoreListener;
-import io.dlock.internal.store.StoreTimer;
 import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.cluster.RedisClusterClient;
@@ -23,10 +21,9 @@ sealed interface ConnectionStrategy
 	/** The maximum time from the start of a failed attempt to the start of the next. */
 	Duration RETRY_INTERVAL = Duration.ofMillis(100);
 
-	static ConnectionStrategy of(LettuceConnectionFactory factory, RedisStoreSettings settings, String instanceId,
-			StoreListener listener) {
+	static ConnectionStrategy of(LettuceConnectionFactory factory, RedisStoreContext context) {
 		if (factory.isRedisSentinelAware()) {
-			return new FailoverCoordinator(factory, settings, instanceId, listener);
+			return new FailoverCoordinator(factory, context);
 		}
 		return factory.isClusterAware() ? new Cluster() : new Standalone();
 	}
@@ -56,7 +53,7 @@ sealed interface ConnectionStrategy
 	default void awaitMaster() throws InterruptedException {
 	}
 
-	ConnectionSet open(AbstractRedisClient client, Context context);
+	ConnectionSet open(AbstractRedisClient client, RedisStoreContext context);
 
 	/** Called before the connections send their first script. */
 	default void watch(ConnectionSet connections) {
@@ -87,20 +84,14 @@ sealed interface ConnectionStrategy
 	default void connectionFailed() {
 	}
 
-	/** What the connections of any topology need. */
-	record Context(StoreTimer timer, RedisKeys keys, ConfirmationSettings confirmation,
-			ConfirmationLogger confirmationLogger, Duration timeout, NotificationDispatcher dispatcher,
-			StoreListener listener) {
-	}
-
 	final class Standalone implements ConnectionStrategy {
 
 		@Override
-		public ConnectionSet open(AbstractRedisClient client, Context context) {
-			ServerConnections server = new ServerConnections(context.timer(), (RedisClient) client, null,
-					context.confirmation(), context.timeout(), context.dispatcher());
-			server.setBarrier(context.confirmation().enabled()
-					? new StandaloneBarrier(server, context.keys(), context.confirmation()) : ConfirmationBarrier.NONE);
+		public ConnectionSet open(AbstractRedisClient client, RedisStoreContext context) {
+			ServerConnections server = new ServerConnections(context, (RedisClient) client, null);
+			if (context.confirmation().enabled()) {
+				server.setBarrier(new StandaloneBarrier(server, context.confirmation()));
+			}
 			return server;
 		}
 
@@ -115,10 +106,8 @@ sealed interface ConnectionStrategy
 		}
 
 		@Override
-		public ConnectionSet open(AbstractRedisClient client, Context context) {
-			ClusterConnections cluster = new ClusterConnections(context.timer(), (RedisClusterClient) client,
-					context.keys(), context.confirmation(), context.confirmationLogger(), context.timeout(),
-					context.dispatcher(), context.listener());
+		public ConnectionSet open(AbstractRedisClient client, RedisStoreContext context) {
+			ClusterConnections cluster = new ClusterConnections(context, (RedisClusterClient) client);
 			cluster.maintain();
 			return cluster;
 		}

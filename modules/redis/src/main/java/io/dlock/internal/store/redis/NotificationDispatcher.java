@@ -76,11 +76,6 @@ final class NotificationDispatcher {
 		return request.handover();
 	}
 
-	/** Treats a handover that could not be confirmed as a hint. */
-	void reportAsHint(GrantId id) {
-		this.listener.changed(id);
-	}
-
 	/** Stops awaiting the handover to a request, which has been resent or released. */
 	void forget(GrantId id) {
 		this.queuedRequests.remove(id);

@@ -18,8 +18,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class SentinelBarrierFactory implements SentinelListener {
 
-	private final RedisKeys keys;
-
 	private final SentinelWitnesses witnesses;
 
 	private final SentinelShortageWarning shortage;
@@ -32,8 +30,7 @@ final class SentinelBarrierFactory implements SentinelListener {
 	/** Outlives a reconnect to the same master. Written by the connector thread. */
 	private volatile @Nullable Replicas replicas;
 
-	SentinelBarrierFactory(RedisKeys keys, int sentinelCount, StoreListener listener) {
-		this.keys = keys;
+	SentinelBarrierFactory(int sentinelCount, StoreListener listener) {
 		this.witnesses = new SentinelWitnesses(sentinelCount);
 		this.shortage = new SentinelShortageWarning(this.witnesses, listener);
 	}
@@ -75,12 +72,9 @@ final class SentinelBarrierFactory implements SentinelListener {
 	}
 
 	/** Creates a barrier, which receives the reports of the sentinels from now on. */
-	ConfirmationBarrier create(ServerConnections connections, MasterConfiguration master, SentinelMonitor monitor,
-			ConfirmationSettings confirmation, ConfirmationLogger confirmationLogger) {
-		WitnessedMaster witnessed = new SentinelMaster(connections, master, monitor, this.witnesses, this.recent,
-				this.keys);
-		WitnessedBarrier created = new WitnessedBarrier(connections, witnessed, replicasOf(master), confirmation,
-				confirmationLogger);
+	ConfirmationBarrier create(ServerConnections connections, MasterConfiguration master, SentinelMonitor monitor) {
+		WitnessedMaster witnessed = new SentinelMaster(connections, master, monitor, this.witnesses, this.recent);
+		WitnessedBarrier created = new WitnessedBarrier(connections, witnessed, replicasOf(master));
 		this.barrier = created;
 		created.start();
 		return created;

@@ -23,8 +23,6 @@ final class StandaloneBarrier implements ConfirmationBarrier {
 
 	private final ServerConnections connections;
 
-	private final RedisKeys keys;
-
 	private final int minAcks;
 
 	private final Duration ackTimeout;
@@ -32,9 +30,8 @@ final class StandaloneBarrier implements ConfirmationBarrier {
 	/** The result of the latest {@code WAIT}. Guarded by {@code this}. */
 	private CompletableFuture<Long> latestWait = CompletableFuture.completedFuture(0L);
 
-	StandaloneBarrier(ServerConnections connections, RedisKeys keys, ConfirmationSettings settings) {
+	StandaloneBarrier(ServerConnections connections, ConfirmationSettings settings) {
 		this.connections = connections;
-		this.keys = keys;
 		this.minAcks = settings.minAcks();
 		this.ackTimeout = Duration.ofMillis(settings.waitMillis());
 	}
@@ -57,7 +54,7 @@ final class StandaloneBarrier implements ConfirmationBarrier {
 	/** A release may overtake this barrier, so a lost lock is not a failure. */
 	@Override
 	public CompletableFuture<RenewResult> confirmRenewal(RenewRequest renewal) {
-		RenewCommand command = new RenewCommand(this.keys, renewal);
+		RenewCommand command = new RenewCommand(this.connections.keys(), renewal);
 		RedisAsyncCommands<String, String> master = this.connections.barrierCommands();
 		return this.connections.sender()
 			.sendFromPlatformThread(() -> this.connections.sendMonitored(master, () -> replicate(master, command),
@@ -76,7 +73,12 @@ final class StandaloneBarrier implements ConfirmationBarrier {
 		if (renewal instanceof RenewResult.Lost) {
 			return CompletableFuture.completedFuture(renewal);
 		}
-		return countAcks(master).thenAccept(this::assertEnoughAcks).thenApply((acknowledged) -> renewal);
+		return countAcks(master).thenApply((acks) -> {
+			if (acks < this.minAcks) {
+				throw tooFewAcks(acks, this.minAcks, this.ackTimeout.toMillis());
+			}
+			return renewal;
+		});
 	}
 
 	/**
@@ -89,12 +91,6 @@ final class StandaloneBarrier implements ConfirmationBarrier {
 			this.latestWait = master.waitForReplication(this.minAcks, this.ackTimeout.toMillis()).toCompletableFuture();
 		}
 		return this.latestWait;
-	}
-
-	private void assertEnoughAcks(long acks) {
-		if (acks < this.minAcks) {
-			throw tooFewAcks(acks, this.minAcks, this.ackTimeout.toMillis());
-		}
 	}
 
 	static CommandRejectedException tooFewAcks(long acks, int minAcks, long timeoutMillis) {

@@ -13,8 +13,9 @@
  * {@link SubscriptionMonitor} tests that they arrive.
  * <li><strong>Connections.</strong> {@link RedisConnector} keeps one
  * {@link ConnectionSet} open: {@link ServerConnections} for a standalone server or a
- * Sentinel master, or {@link ClusterConnections} with a {@link ClusterTopology}. The
- * {@code client} package connects with the application's current settings.
+ * Sentinel master, or {@link ClusterConnections} with a {@link ClusterTopology}. These
+ * classes share one {@link RedisStoreContext}. The {@code client} package connects with
+ * the application's current settings.
  * <li><strong>Restarts and failovers.</strong> {@link FailoverCoordinator} follows the
  * master that the {@code sentinel} package reports, with {@link FailoverRecovery} and a
  * {@link GracePeriod}. {@link ClusterRestartGuard} covers the restart of a cluster

@@ -29,6 +29,9 @@ class ConnectionSetTests {
 
 	private final StoreTimer timer = new StoreTimer();
 
+	private final RedisStoreContext context = new RedisStoreContext(mock(), new RedisKeys("dlock:"), "app", mock(),
+			this.timer, Duration.ofMinutes(1), mock(), mock());
+
 	@AfterEach
 	void closeTimer() {
 		this.timer.close();
@@ -39,7 +42,7 @@ class ConnectionSetTests {
 	void abandonEndsWaitForSubscription() {
 		StatefulRedisPubSubConnection<String, String> pubSub = mock(RETURNS_DEEP_STUBS);
 		ConnectionSet connections = mock(ConnectionSet.class,
-				withSettings().useConstructor(this.timer, Duration.ofMinutes(1), (Supplier<?>) () -> pubSub, null)
+				withSettings().useConstructor(this.context, (Supplier<?>) () -> pubSub)
 					.defaultAnswer(CALLS_REAL_METHODS));
 		given(pubSub.async().subscribe("channel").toCompletableFuture()).willAnswer((invocation) -> {
 			connections.abandon("the master was replaced");
@@ -54,7 +57,7 @@ class ConnectionSetTests {
 	void serverThatRespondsWithErrorsIsNotWorking() {
 		StatefulRedisPubSubConnection<String, String> pubSub = mock();
 		ConnectionSet connections = mock(ConnectionSet.class,
-				withSettings().useConstructor(this.timer, Duration.ofMinutes(1), (Supplier<?>) () -> pubSub, null)
+				withSettings().useConstructor(this.context, (Supplier<?>) () -> pubSub)
 					.defaultAnswer(CALLS_REAL_METHODS));
 		assertThat(connections.isWorking(Duration.ofHours(1))).isFalse();
 		respond(connections, CompletableFuture.completedFuture("OK"));
@@ -73,7 +76,7 @@ class ConnectionSetTests {
 		StatefulRedisPubSubConnection<String, String> pubSub = mock();
 		given(pubSub.closeAsync()).willReturn(CompletableFuture.completedFuture(null));
 		ConnectionSet connections = mock(ConnectionSet.class,
-				withSettings().useConstructor(this.timer, Duration.ofMinutes(1), (Supplier<?>) () -> pubSub, null)
+				withSettings().useConstructor(this.context, (Supplier<?>) () -> pubSub)
 					.defaultAnswer(CALLS_REAL_METHODS));
 		connections.delayAcquisitionsUntil(System.nanoTime() + Duration.ofSeconds(5).toNanos());
 		CompletableFuture<List<Object>> acquisition = connections.run(LockScript.ACQUIRE, new String[] { "key" },

@@ -50,11 +50,11 @@ public final class ConnectionFactories {
 
 	/** Returns how long the factory's client waits for a socket to connect. */
 	public static Duration connectTimeout(LettuceConnectionFactory factory) {
-		return factory.getClientConfiguration()
-			.getClientOptions()
-			.orElseGet(ClientOptions::create)
-			.getSocketOptions()
-			.getConnectTimeout();
+		return configuredOptions(factory).getSocketOptions().getConnectTimeout();
+	}
+
+	private static ClientOptions configuredOptions(LettuceConnectionFactory factory) {
+		return factory.getClientConfiguration().getClientOptions().orElseGet(ClientOptions::create);
 	}
 
 	/**
@@ -63,7 +63,7 @@ public final class ConnectionFactories {
 	 */
 	public static Duration replicationTimeout(LettuceConnectionFactory factory) {
 		LettuceClientConfiguration client = factory.getClientConfiguration();
-		TimeoutOptions options = client.getClientOptions().orElseGet(ClientOptions::create).getTimeoutOptions();
+		TimeoutOptions options = configuredOptions(factory).getTimeoutOptions();
 		if (options.isTimeoutCommands() && !options.isApplyConnectionTimeout()) {
 			TimeoutSource source = options.getSource();
 			long timeout = source.getTimeout(new Command<>(CommandType.WAIT, new IntegerOutput<>(StringCodec.UTF8),
@@ -101,7 +101,7 @@ public final class ConnectionFactories {
 	public static Settings settings(LettuceConnectionFactory factory) {
 		LettuceClientConfiguration client = factory.getClientConfiguration();
 		ClientOptions options = factory.isRunning() ? factory.getRequiredNativeClient().getOptions()
-				: client.getClientOptions().orElseGet(ClientOptions::create);
+				: configuredOptions(factory);
 		return new Settings(configuration(factory), client.isUseSsl() ? options.getSslOptions() : null,
 				client.getRedisCredentialsProviderFactory().orElse(null));
 	}

@@ -2,16 +2,12 @@ package io.dlock.internal.store.redis.client;
 
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 import io.lettuce.core.resource.Transports;
 import io.netty.channel.socket.SocketChannel;
-import io.netty.resolver.AddressResolver;
-import io.netty.resolver.AddressResolverGroup;
-import io.netty.resolver.InetNameResolver;
 import io.netty.resolver.dns.DnsAddressResolverGroup;
 import io.netty.resolver.dns.DnsNameResolver;
 import io.netty.resolver.dns.DnsNameResolverBuilder;
@@ -25,7 +21,7 @@ import io.netty.util.concurrent.Promise;
  * address, so this group asks again. If the answer is late, the connection tries the
  * previous address meanwhile. This class is thread-safe.
  */
-public final class FreshResolverGroup extends AddressResolverGroup<InetSocketAddress> {
+public final class FreshResolverGroup extends SingleAddressResolverGroup {
 
 	/** Lets the connections to one server share a lookup. */
 	private static final int CACHE_SECONDS = 1;
@@ -47,24 +43,8 @@ public final class FreshResolverGroup extends AddressResolverGroup<InetSocketAdd
 	}
 
 	@Override
-	protected AddressResolver<InetSocketAddress> newResolver(EventExecutor eventLoop) {
-		return new InetNameResolver(eventLoop) {
-
-			@Override
-			protected void doResolve(String host, Promise<InetAddress> result) {
-				lookUp(host, eventLoop, result);
-			}
-
-			@Override
-			protected void doResolveAll(String host, Promise<List<InetAddress>> result) {
-				throw new UnsupportedOperationException("A connection needs only one address");
-			}
-
-		}.asAddressResolver();
-	}
-
 	@SuppressWarnings("FutureReturnValueIgnored") // Every outcome completes the result.
-	private void lookUp(String host, EventExecutor eventLoop, Promise<InetAddress> result) {
+	void lookUp(String host, EventExecutor eventLoop, Promise<InetAddress> result) {
 		InetAddress previous = this.previousAddresses.get(host);
 		Future<InetSocketAddress> lookup = this.dns.getResolver(eventLoop)
 			.resolve(InetSocketAddress.createUnresolved(host, 0));
