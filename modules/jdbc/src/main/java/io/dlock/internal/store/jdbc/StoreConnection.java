@@ -87,7 +87,7 @@ final class StoreConnection implements Query, AutoCloseable {
 				statement.setObject(++index,
 						(value instanceof Instant time) ? this.dialect.timestampParameter(time) : value);
 			}
-			this.dialect.execute(statement, option, values.size());
+			this.dialect.execute(statement, option, sql);
 			return statement;
 		}
 		catch (SQLException ex) {

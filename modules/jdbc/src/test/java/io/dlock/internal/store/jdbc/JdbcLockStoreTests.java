@@ -13,6 +13,8 @@ import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
+import javax.sql.DataSource;
+
 import com.zaxxer.hikari.HikariPoolMXBean;
 import io.dlock.LockHolder;
 import io.dlock.internal.sql.RowId;
@@ -30,6 +32,7 @@ import io.dlock.internal.store.RowContentionException;
 import io.dlock.internal.store.StoreClient;
 import io.dlock.internal.store.StoreListener;
 import io.dlock.testing.DatabaseServer;
+import io.dlock.testing.SchemaScripts;
 import io.dlock.testing.ThreadPerTask;
 import org.h2.engine.Mode.ModeEnum;
 import org.junit.jupiter.api.AfterAll;
@@ -42,8 +45,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -677,6 +682,29 @@ class JdbcLockStoreTests {
 				});
 			assertThat(this.one.holder(KEY)).isPresent();
 			assertThat(this.one.listener().causes()).isEmpty();
+		}
+
+		/** The server caches a plan after ten executions, here for a tiny table. */
+		@Test
+		void batchesUseTheIndexOnceTheTableHasGrown() throws SQLException {
+			SERVER.execute("CREATE DATABASE growing");
+			DataSource source = new DriverManagerDataSource(SERVER.url().replace("/postgres", "/growing"), "dlock", "");
+			SchemaScripts.run(source);
+			try (StoreConnection session = new StoreConnection(source.getConnection(), "app:three")) {
+				LockTable table = new LockTable(session, "dlock_locks");
+				JdbcTemplate jdbc = new JdbcTemplate(new SingleConnectionDataSource(session.jdbc, true));
+				List<String> keys = List.of("a", "b", "c", "d", "e", "f");
+				for (int i = 0; i < 20; i++) {
+					table.read(keys);
+				}
+				jdbc.update("INSERT INTO dlock_locks (id, name, version, delete_after)"
+						+ " SELECT i, i, i, now() FROM generate_series(1, 5000) i");
+				String scans = "SELECT pg_stat_get_xact_numscans('dlock_locks'::regclass)";
+				session.jdbc.setAutoCommit(false);
+				Long earlier = jdbc.queryForObject(scans, Long.class);
+				table.read(keys);
+				assertThat(jdbc.queryForObject(scans, Long.class)).as("sequential scans").isEqualTo(earlier);
+			}
 		}
 
 		/** Administrators alert on errors in the server log. */
