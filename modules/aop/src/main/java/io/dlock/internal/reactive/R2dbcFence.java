@@ -79,7 +79,7 @@ final class R2dbcFence {
 		if (this.rejectLateLocks) {
 			return reason;
 		}
-		if (this.loggedSites.add(LateLockSite.of(transaction, key))) {
+		if (LateLockSite.of(transaction, key).addTo(this.loggedSites)) {
 			logger.warn("Accepted a late lock because dlock.fence.late-locks=log. This site is not logged again. {}",
 					reason);
 		}

@@ -34,9 +34,6 @@ final class LateLockCheck {
 		.of("jakarta.persistence.EntityManager", "org.springframework.orm.jpa.JpaTransactionManager")
 		.allMatch((name) -> ClassUtils.isPresent(name, LateLockCheck.class.getClassLoader()));
 
-	/** Bounds the memory for keys that have no constant prefix. */
-	private static final int MAX_SITES = 10_000;
-
 	private final FenceSelection fences;
 
 	/** For each entity manager's holder, the leases that its snapshot precedes. */
@@ -96,10 +93,7 @@ final class LateLockCheck {
 		if (this.policy == LateLockPolicy.REJECT) {
 			throw rejection;
 		}
-		if (this.loggedSites.size() > MAX_SITES) {
-			this.loggedSites.clear();
-		}
-		if (this.loggedSites.add(LateLockSite.of(transaction, key))) {
+		if (LateLockSite.of(transaction, key).addTo(this.loggedSites)) {
 			logger.warn("Accepted a late lock because dlock.fence.late-locks=log. This site is not logged again",
 					rejection);
 		}

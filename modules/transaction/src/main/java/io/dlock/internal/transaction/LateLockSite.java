@@ -1,5 +1,7 @@
 package io.dlock.internal.transaction;
 
+import java.util.Set;
+
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -8,10 +10,21 @@ import org.jspecify.annotations.Nullable;
  */
 public record LateLockSite(@Nullable String transaction, String keyPrefix) {
 
+	/** Bounds the memory for keys that have no constant prefix. */
+	private static final int MAX_SITES = 10_000;
+
 	public static LateLockSite of(@Nullable String transaction, String key) {
 		// Drops the first word that contains a digit, or else the last of several.
 		String prefix = key.replaceFirst("(?s)\\p{Alnum}*\\d.*", "");
 		return new LateLockSite(transaction, prefix.equals(key) ? key.replaceFirst(":[^:]*$", ":") : prefix);
+	}
+
+	/** Returns whether this site is new to the set, which is cleared when it is full. */
+	public boolean addTo(Set<LateLockSite> sites) {
+		if (sites.size() > MAX_SITES) {
+			sites.clear();
+		}
+		return sites.add(this);
 	}
 
 }
