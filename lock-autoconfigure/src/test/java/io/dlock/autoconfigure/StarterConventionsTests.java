@@ -138,6 +138,12 @@ class StarterConventionsTests {
 				.doesNotContain("secret"));
 	}
 
+	@Test
+	void jdbcPropertiesWithRedisStoreAreReported(CapturedOutput output) {
+		this.runner.withPropertyValues("dlock.store=redis", "dlock.port=1", "dlock.jdbc.table-prefix=shop_")
+			.run((_) -> assertThat(output).contains("stored in Redis: dlock.jdbc.table-prefix"));
+	}
+
 	@ParameterizedTest
 	@ValueSource(classes = { MethodListener.class, LambdaListener.class })
 	void listenerWithNothingToLockGetsHint(Class<?> listener, CapturedOutput output) {
