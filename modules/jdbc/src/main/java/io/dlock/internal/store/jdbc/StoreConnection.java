@@ -37,7 +37,7 @@ final class StoreConnection implements Query, AutoCloseable {
 	final String statementComment;
 
 	/** See {@link #pollDenied()}. */
-	boolean denied;
+	private boolean denied;
 
 	private long lastUsedNanos = System.nanoTime();
 
@@ -74,9 +74,14 @@ final class StoreConnection implements Query, AutoCloseable {
 			return prepareAndExecute(option, sql + this.statementComment, values);
 		}
 		catch (SQLException ex) {
-			this.denied |= SqlErrors.isAccessDenied(ex) || SqlErrors.isReadOnly(ex);
-			throw ex;
+			throw recordFailure(ex);
 		}
+	}
+
+	/** Notes a failure for {@link #pollDenied()}, and returns it. */
+	SQLException recordFailure(SQLException failure) {
+		this.denied |= SqlErrors.isAccessDenied(failure) || SqlErrors.isReadOnly(failure);
+		return failure;
 	}
 
 	Statement prepareAndExecute(StatementOption option, String sql, Collection<?> values) throws SQLException {
