@@ -194,6 +194,16 @@ class LateLockTests {
 	}
 
 	@Test
+	void releaseOfManyLocksTakesOneCheck() {
+		List<String> requests = new ArrayList<>();
+		observedTransaction(requests::add).executeWithoutResult((_) -> {
+			List.of("a", "b", "c").forEach((key) -> lock(key).run(Thread::onSpinWait));
+			requests.clear();
+		});
+		assertThat(requests).filteredOn((sql) -> sql.contains("_read_only =")).hasSize(1);
+	}
+
+	@Test
 	void readOnlyPoolStaysReadOnly() {
 		try (ConfigurableApplicationContext started = start(
 				"spring.datasource.hikari.connection-init-sql=SET SESSION TRANSACTION READ ONLY")) {

@@ -114,6 +114,15 @@ class TrailingWorkTests {
 	}
 
 	@Test
+	void allLocksOfTransactionAreHeldUntilTrailingWriteIsCommitted() {
+		new TransactionTemplate(this.manager).executeWithoutResult((_) -> {
+			List.of("a", "b", "c").forEach((key) -> this.locks.registry().obtain(key).run(Thread::onSpinWait));
+			Position.AFTER_COMMIT.run(this::deposit);
+		});
+		await().untilAsserted(() -> assertThat(this.balancesAtRelease).containsExactly(1, 1, 1));
+	}
+
+	@Test
 	void listenerCanLockSameKeyTwice() {
 		assertThat(isHeldAfter(Position.AFTER_COMPLETION, () -> {
 			locked(this::deposit);
