@@ -204,6 +204,15 @@ class LateLockTests {
 	}
 
 	@Test
+	void lockThatPrecedesTransactionTakesNoCheck() throws InterruptedException {
+		List<String> requests = new ArrayList<>();
+		try (Lease _ = lock("account").acquire()) {
+			observedTransaction(requests::add).executeWithoutResult((_) -> requests.clear());
+		}
+		assertThat(requests).noneMatch((sql) -> sql.contains("_read_only ="));
+	}
+
+	@Test
 	void readOnlyPoolStaysReadOnly() {
 		try (ConfigurableApplicationContext started = start(
 				"spring.datasource.hikari.connection-init-sql=SET SESSION TRANSACTION READ ONLY")) {
