@@ -1,6 +1,7 @@
 package io.dlock.internal.core;
 
 import java.nio.charset.StandardCharsets;
+import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -46,7 +47,9 @@ public final class ConfiguredName {
 		String typed = asTyped(name);
 		Matcher invisible = INVISIBLE.matcher(typed);
 		if (invisible.find()) {
-			return "contains the invisible character U+%04X. Remove it".formatted(typed.codePointAt(invisible.start()));
+			String hex = Integer.toHexString(typed.codePointAt(invisible.start())).toUpperCase(Locale.ROOT);
+			return "contains the invisible character U+" + "0".repeat(Math.max(0, 4 - hex.length())) + hex
+					+ ". Remove it";
 		}
 		if (typed.startsWith(" ") || typed.endsWith(" ")) {
 			return (typed.startsWith(" ") ? "starts" : "ends") + " with a space. Remove it";
