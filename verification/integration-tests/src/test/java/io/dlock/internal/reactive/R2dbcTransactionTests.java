@@ -259,6 +259,15 @@ class R2dbcTransactionTests {
 		assertThat(balance()).isOne();
 	}
 
+	/** The drivers queue 256 statements, which is also the concurrency of flatMap. */
+	@Test
+	void lockPerItemLeavesQueueOfDriverToApplication() {
+		assumeFalse(server.url().startsWith("jdbc:mysql"), "This driver can hang under several threads");
+		Flux<Void> items = Flux.range(0, 250).flatMap((item) -> first.withLock("item:" + item, first.add()));
+		first.bank.readCommitted(items.then()).block(Duration.ofSeconds(30));
+		assertThat(balance()).isEqualTo(250);
+	}
+
 	@ParameterizedTest
 	@ValueSource(booleans = { false, true })
 	void statementThatIsStartingIsRolledBackWithCancelledTransaction(boolean lost) {
