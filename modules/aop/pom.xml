@@ -93,17 +93,7 @@
 			<artifactId>blockhound</artifactId>
 			<scope>provided</scope>
 		</dependency>
-		<!-- Optional: for R2DBC transactions, which share the SQL of the commit gate. -->
-		<dependency>
-			<groupId>org.springframework</groupId>
-			<artifactId>spring-r2dbc</artifactId>
-			<scope>provided</scope>
-		</dependency>
-		<dependency>
-			<groupId>io.r2dbc</groupId>
-			<artifactId>r2dbc-spi</artifactId>
-			<scope>provided</scope>
-		</dependency>
+		<!-- Optional: for reactive transactions. -->
 		<dependency>
 			<groupId>io.dlock</groupId>
 			<artifactId>dlock-transaction</artifactId>

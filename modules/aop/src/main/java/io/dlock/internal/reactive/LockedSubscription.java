@@ -17,6 +17,7 @@ import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.DefaultSemaphore;
 import io.dlock.internal.core.LockRequest;
 import io.dlock.internal.core.PinnedLeases;
+import io.dlock.internal.transaction.reactive.ReactiveTransactionLeases;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.reactivestreams.Subscription;
@@ -127,11 +128,17 @@ public final class LockedSubscription<T> {
 	}
 
 	private void acquire(AdmissionRequest request) {
-		CompletableFuture<Admission> acquisition = request.acquireAsync(heldLeases(request.keys()));
+		List<Lease> held = heldLeases(request.keys());
+		CompletableFuture<Admission> acquisition = request.acquireAsync(held);
 		this.cancelled.thenRun(() -> acquisition.cancel(false));
 		acquisition.whenComplete((admission, failure) -> {
 			if (failure != null) {
-				terminate(failure);
+				// This is a refused upgrade, unlike a cancellation, which is a subclass.
+				if (this.transaction != null && request.untilCommit()
+						&& failure.getClass() == IllegalStateException.class) {
+					this.transaction.failCommit((IllegalStateException) failure);
+				}
+				terminate(SubscriberContext.translate(failure, held, null));
 				return;
 			}
 			// Pin the enclosing locks before the check, because an enclosing stream
@@ -191,6 +198,9 @@ public final class LockedSubscription<T> {
 		this.ended.thenCompose((failure) -> {
 			Throwable outcome = (failure != null) ? failure : admission.stopReason();
 			outcome = (outcome != null) ? outcome : enclosingLocks.stopReason();
+			if (outcome != null) {
+				outcome = SubscriberContext.translate(outcome, work.context().allLeases(), this.ownTransaction);
+			}
 			enclosing.release();
 			return work.finish().apply(outcome);
 		}).whenComplete((failure, releaseFailure) -> terminate((failure != null) ? failure : releaseFailure));

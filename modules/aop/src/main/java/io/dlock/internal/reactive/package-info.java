@@ -8,11 +8,8 @@
  * publisher.
  * <li>{@link io.dlock.internal.reactive.LockedSubscription} acquires the locks for one
  * subscriber, decides what a cancellation does, and releases them.
- * <li>{@link io.dlock.internal.reactive.ReactiveTransactionLeases} keeps them until a
- * reactive transaction completes.
- * <li>{@link io.dlock.internal.reactive.R2dbcTransaction} verifies and fences a commit on
- * R2DBC. It sees the statements of its connection, because the transaction manager
- * obtains that from an {@link io.dlock.internal.reactive.ObservedConnectionFactory}.
+ * <li>{@link io.dlock.internal.transaction.reactive.ReactiveTransactionLeases} keeps them
+ * until a reactive transaction completes.
  * </ol>
  * <p>
  * The Reactor context takes the place of the thread: it carries the {@code CallContext},

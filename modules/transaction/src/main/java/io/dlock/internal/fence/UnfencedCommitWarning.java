@@ -41,7 +41,7 @@ public final class UnfencedCommitWarning {
 		if (!isUnfenced(transaction, results) || this.logged.getAndSet(true)) {
 			return;
 		}
-		Logger logger = logger(this.managerName);
+		Logger logger = LoggerFactory.getLogger(GateHealth.LOGGER_PREFIX + this.managerName);
 		String name = transaction.getTransactionName();
 		logger.warn(
 				"""
@@ -51,10 +51,6 @@ public final class UnfencedCommitWarning {
 						cannot be fenced, nor can those whose manager hides its connection from Spring. If this manager needs no \
 						fencing, set logging.level.{}=off""",
 				name.isEmpty() ? "(unnamed)" : name, this.managerName, key, logger.getName());
-	}
-
-	static Logger logger(String managerName) {
-		return LoggerFactory.getLogger("io.dlock.unfenced." + managerName);
 	}
 
 	private boolean isUnfenced(TransactionExecution transaction, Set<Result> results) {

@@ -19,8 +19,10 @@ import java.util.stream.Gatherers;
  * that finds no room locks the <em>prefixes</em> of its keys instead, such as
  * {@code order} for {@code order:42}. These locks are exclusive, and every waiter shares
  * those of its own prefixes.
+ *
+ * @param version the version that the server has reported at login
  */
-final class PostgresAdvisoryLocks implements AdvisoryLocks {
+public record PostgresAdvisoryLocks(String version) implements AdvisoryLocks {
 
 	/** The unit of a reservation, and half of a session's default share of the table. */
 	private static final int BLOCK_SIZE = 32;
@@ -44,29 +46,25 @@ final class PostgresAdvisoryLocks implements AdvisoryLocks {
 			* current_setting('max_locks_per_transaction')::integer / 2 / %s) block
 			WHERE pg_try_advisory_xact_lock(? + block) LIMIT ?) reserved""".formatted(BLOCK_SIZE);
 
-	private static final String EXISTS = """
-			SELECT current_setting('server_version') FROM pg_proc WHERE proname = 'pg_advisory_xact_lock'""";
-
 	private static final String CONNECTION_FAILURE = "08006";
+
+	private static final String SAVEPOINT = "SAVEPOINT dlock_commit; ";
 
 	private static final String KEEP = "RELEASE SAVEPOINT dlock_commit";
 
 	private static final String UNDO = "ROLLBACK TO SAVEPOINT dlock_commit; " + KEEP;
 
-	/** A compatible server that lacks advisory locks may not have savepoints either. */
+	/**
+	 * Needs no savepoint, which a compatible server without advisory locks may lack too.
+	 * A pooler such as PgBouncer reports the server's version, although it may have
+	 * cached the numbers before an upgrade.
+	 */
 	@Override
-	public void verifySupport(Connection connection) throws SQLException {
-		try (Statement statement = connection.createStatement(); ResultSet row = statement.executeQuery(EXISTS)) {
-			if (!row.next()) {
-				throw SqlErrors.unsupported("The server has no advisory locks");
-			}
-			// A pooler such as PgBouncer reports the server's version, although it may
-			// have cached the numbers before an upgrade.
-			String reported = connection.getMetaData().getDatabaseProductVersion();
-			if (!reported.replaceAll("\\d", "").equals(row.getString(1).replaceAll("\\d", ""))) {
-				throw SqlErrors.unsupported("The proxy '" + reported + "' maps the connection to other sessions");
-			}
-		}
+	public String verifySql() {
+		return inline("""
+				SELECT count(*) > 0 FROM pg_proc WHERE proname = 'pg_advisory_xact_lock'
+				AND translate(current_setting('server_version'), '0123456789', '') = ?""",
+				this.version.replaceAll("\\d", "").replace("'", "''"));
 	}
 
 	/**
@@ -127,7 +125,7 @@ final class PostgresAdvisoryLocks implements AdvisoryLocks {
 			.gather(Gatherers.windowFixed(BLOCK_SIZE))
 			.map((block) -> inline("SET LOCAL lock_timeout = ?; " + AWAIT, WAIT_SECONDS + "s",
 					array(AdvisoryLocks.ids(block)), array(prefixIds(block))))
-			.map((sql) -> inTransaction ? "SAVEPOINT dlock_commit; " + sql + "; " + UNDO : sql)
+			.map((sql) -> inTransaction ? SAVEPOINT + sql + "; " + UNDO : sql)
 			.toList();
 	}
 
@@ -135,9 +133,19 @@ final class PostgresAdvisoryLocks implements AdvisoryLocks {
 	@Override
 	public String lockSql(List<String> keys, long idleSeconds) {
 		boolean small = keys.size() <= BLOCK_SIZE;
-		return inline(LOCK.formatted(small ? "pg_advisory_xact_lock_shared" : "pg_advisory_xact_lock"),
-				Math.min(1000 * idleSeconds, Integer.MAX_VALUE),
+		String lock = LOCK.formatted(small ? "pg_advisory_xact_lock_shared" : "pg_advisory_xact_lock");
+		return inline(SAVEPOINT + lock + "; " + KEEP, Math.min(1000 * idleSeconds, Integer.MAX_VALUE),
 				array(small ? AdvisoryLocks.ids(keys) : prefixIds(keys)));
+	}
+
+	@Override
+	public boolean belongToSession() {
+		return false;
+	}
+
+	@Override
+	public String unlockSql(List<String> keys, boolean locked) {
+		return UNDO;
 	}
 
 	/** The values contain no text of the user. */
@@ -180,7 +188,7 @@ final class PostgresAdvisoryLocks implements AdvisoryLocks {
 	private static boolean query(Connection connection, String query, String end, Object... values)
 			throws SQLException {
 		boolean inTransaction = !connection.getAutoCommit();
-		String sql = inTransaction ? "SAVEPOINT dlock_commit; " + query + "; " + end : query;
+		String sql = inTransaction ? SAVEPOINT + query + "; " + end : query;
 		try (PreparedStatement statement = connection.prepareStatement(sql)) {
 			statement.setQueryTimeout(WAIT_SECONDS);
 			for (int i = 0; i < values.length; i++) {

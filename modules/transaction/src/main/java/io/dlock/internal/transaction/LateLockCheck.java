@@ -86,11 +86,11 @@ final class LateLockCheck {
 		}
 	}
 
-	private void report(@Nullable String transaction, String key, @Nullable RuntimeException rejection) {
+	void report(@Nullable String transaction, String key, @Nullable RuntimeException rejection) {
 		if (rejection == null) {
 			return;
 		}
-		if (this.policy == LateLockPolicy.REJECT) {
+		if (this.policy != LateLockPolicy.LOG) {
 			throw rejection;
 		}
 		if (LateLockSite.of(transaction, key).addTo(this.loggedSites)) {

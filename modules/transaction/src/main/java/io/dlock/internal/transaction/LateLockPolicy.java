@@ -9,7 +9,7 @@ public enum LateLockPolicy {
 	/** Each site is logged once, and the transaction proceeds. */
 	LOG,
 
-	/** Locks are not checked. */
+	/** JDBC transactions are not checked, as if a fence table covered them. */
 	ALLOW
 
 }

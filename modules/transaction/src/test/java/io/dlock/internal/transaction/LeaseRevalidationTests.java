@@ -1,11 +1,11 @@
 package io.dlock.internal.transaction;
 
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 import io.dlock.Lease;
 import io.dlock.StaleLockException;
@@ -107,8 +107,7 @@ class LeaseRevalidationTests {
 		FutureTask<Boolean> payment = new FutureTask<>(() -> payDuringOutage(Duration.ofMillis(201)), true);
 		Thread thread = new Thread(payment);
 		thread.start();
-		await().until(() -> Stream.of(thread.getStackTrace())
-			.anyMatch((frame) -> frame.getMethodName().equals("awaitRevalidation")));
+		await().until(() -> Arrays.toString(thread.getStackTrace()).matches(".*Blocking\\.join.*CommitVerifier.*"));
 		assertThat(payments()).isZero();
 		return payment;
 	}

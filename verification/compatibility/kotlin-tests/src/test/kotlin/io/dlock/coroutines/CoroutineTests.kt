@@ -167,7 +167,7 @@ class CoroutineTests @Autowired constructor(
     fun lostLeaseRollsBackTransaction() = test {
         resetCounter()
         assertThat(failureOf { service.transactional("a") { increment(); loseLock() } })
-            .isInstanceOfAny(StaleLockException::class.java, LockLostException::class.java)
+            .isInstanceOf(StaleLockException::class.java)
         assertThat(service.transactional("a") { counter() }).isZero()
     }
 
@@ -186,7 +186,7 @@ class CoroutineTests @Autowired constructor(
         val failure = failureOf {
             service.inTransaction { service.locked("a") { increment(); revoke("a"); increment(); finished.complete(Unit) } }
         }
-        assertThat(failure).isInstanceOf(LockLostException::class.java)
+        assertThat(failure).isInstanceOf(StaleLockException::class.java)
         assertThat(finished.isCompleted).isTrue()
         assertThat(service.transactional("a") { counter() }).isZero()
     }

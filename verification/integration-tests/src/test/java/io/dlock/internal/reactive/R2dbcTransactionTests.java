@@ -538,7 +538,8 @@ class R2dbcTransactionTests {
 			ProxyFactory proxy = new ProxyFactory(target);
 			proxy.addAdvice((MethodInterceptor) (call) -> {
 				String method = call.getMethod().getName();
-				if (method.equals("createStatement")) {
+				if (method.equals("createStatement")
+						|| (method.equals("add") && target instanceof io.r2dbc.spi.Batch)) {
 					this.statements.add((String) call.getArguments()[0]);
 					call.getArguments()[0] = this.rewrite.apply((String) call.getArguments()[0]);
 				}
@@ -551,7 +552,8 @@ class R2dbcTransactionTests {
 						return command;
 					}) : held.reach().then(Mono.from(command));
 				}
-				return (result instanceof Statement && target instanceof Connection) ? intercept(result) : result;
+				return ((result instanceof Statement || result instanceof io.r2dbc.spi.Batch)
+						&& target instanceof Connection) ? intercept(result) : result;
 			});
 			return proxy.getProxy();
 		}

@@ -383,7 +383,8 @@ class CommitGateTests {
 		assumeTrue(!this.postgres, "PostgreSQL releases its locks with the transaction");
 		try (Connection other = server.connect()) {
 			AdvisoryLocks locks = Dialect.of(other).advisoryLocks(other);
-			assertThatExceptionOfType(SQLException.class).isThrownBy(() -> locks.unlock(other, List.of(KEY), true));
+			assertThatExceptionOfType(SQLException.class)
+				.isThrownBy(() -> other.createStatement().execute(locks.unlockSql(List.of(KEY), true)));
 		}
 	}
 

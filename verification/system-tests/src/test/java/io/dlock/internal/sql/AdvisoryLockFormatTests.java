@@ -61,14 +61,14 @@ class AdvisoryLockFormatTests {
 
 	@Test
 	void postgresCommitSharesItsKeys() throws SQLException {
-		new PostgresAdvisoryLocks().lock(this.connection, KEYS, 10);
+		new PostgresAdvisoryLocks("18").lock(this.connection, KEYS, 10);
 		assertThat(find("pg_\\w*advisory\\w*\\(id\\)")).containsExactly("pg_advisory_xact_lock_shared(id)");
 		assertThat(this.parameters).endsWith(KEY_IDS);
 	}
 
 	@Test
 	void postgresWaiterLocksItsKeysAndSharesTheirPrefixes() throws SQLException {
-		new PostgresAdvisoryLocks().awaitUnlocked(this.connection, KEYS);
+		new PostgresAdvisoryLocks("18").awaitUnlocked(this.connection, KEYS);
 		assertThat(find("pg_\\w*advisory\\w*\\(id\\)")).containsExactly("pg_advisory_xact_lock(id)",
 				"pg_advisory_xact_lock_shared(id)");
 		assertThat(this.parameters).containsExactly(KEY_IDS, PREFIX_IDS);
@@ -79,7 +79,7 @@ class AdvisoryLockFormatTests {
 	void largePostgresCommitLocksPrefixesIfItCannotReserveBlocks() throws SQLException {
 		List<String> keys = new ArrayList<>(KEYS);
 		keys.addAll(Collections.nCopies(30, "account7_a"));
-		new PostgresAdvisoryLocks().lock(this.connection, keys, 10);
+		new PostgresAdvisoryLocks("18").lock(this.connection, keys, 10);
 		assertThat(this.statements.get(0)).contains("generate_series(1, ", "/ 2 / 32) block");
 		assertThat(find("pg_\\w*advisory\\w*\\(.*?\\)")).containsExactly("pg_try_advisory_xact_lock(? + block)",
 				"pg_advisory_xact_lock(id)");
@@ -89,7 +89,7 @@ class AdvisoryLockFormatTests {
 
 	@Test
 	void mySqlCommitLocksOneLaneOfEachKey() throws SQLException {
-		MySqlAdvisoryLocks.MYSQL.lock(this.connection, KEYS, 10);
+		new MySqlAdvisoryLocks(false, 1).lock(this.connection, KEYS, 10);
 		assertThat(find("GET_LOCK\\(.*?\\)\\)")).containsExactly(
 				"GET_LOCK(CONCAT('dlock a1793fa5984ea324 ', MOD(CONNECTION_ID(), 8))",
 				"GET_LOCK(CONCAT('dlock ed462295c289ba89 ', MOD(CONNECTION_ID(), 8))",
@@ -101,7 +101,7 @@ class AdvisoryLockFormatTests {
 	void mySqlWaiterChecksAllLanes() throws SQLException {
 		given(this.row.next()).willReturn(true);
 		given(this.row.getBoolean(1)).willReturn(true);
-		MySqlAdvisoryLocks.MYSQL.awaitUnlocked(this.connection, List.of("order:6"));
+		new MySqlAdvisoryLocks(false, 1).awaitUnlocked(this.connection, List.of("order:6"));
 		assertThat(find("(?<=GET_LOCK\\(').*?(?=')")).containsExactly("dlock 6232cdc704afedd 0",
 				"dlock 6232cdc704afedd 1", "dlock 6232cdc704afedd 2", "dlock 6232cdc704afedd 3",
 				"dlock 6232cdc704afedd 4", "dlock 6232cdc704afedd 5", "dlock 6232cdc704afedd 6",

@@ -1,15 +1,15 @@
-package io.dlock.internal.reactive;
+package io.dlock.internal.transaction.reactive;
 
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.Proxy;
-import java.util.List;
-import java.util.Objects;
 import java.util.stream.Stream;
 
-import io.dlock.Lease;
 import io.dlock.internal.core.CallContext;
+import io.dlock.internal.core.PinnedLeases;
+import io.dlock.internal.fence.GateHealth;
+import io.dlock.internal.transaction.SpringTransactionBinding;
 import io.r2dbc.spi.Batch;
 import io.r2dbc.spi.Connection;
 import io.r2dbc.spi.ConnectionFactory;
@@ -34,11 +34,15 @@ import org.springframework.util.ClassUtils;
  */
 final class ObservedConnectionFactory extends DelegatingConnectionFactory implements InfrastructureProxy {
 
-	private final R2dbcFence fence;
+	private final SpringTransactionBinding binding;
 
-	ObservedConnectionFactory(ConnectionFactory target, R2dbcFence fence) {
+	/** Null if advisory locks are disabled. */
+	private final @Nullable GateHealth health;
+
+	ObservedConnectionFactory(ConnectionFactory target, SpringTransactionBinding binding, @Nullable GateHealth health) {
 		super(target);
-		this.fence = fence;
+		this.binding = binding;
+		this.health = health;
 	}
 
 	@Override
@@ -54,13 +58,16 @@ final class ObservedConnectionFactory extends DelegatingConnectionFactory implem
 			if (context == null || context.getSynchronizations() != null) {
 				return super.create();
 			}
-			List<Lease> leases = Stream.of(SubscriberContext.call(subscriber), CallContext.current())
-				.filter(Objects::nonNull)
-				.flatMap((call) -> call.allLeases().stream())
-				.toList();
+			ReactiveCommitCheck check = new ReactiveCommitCheck();
+			if (subscriber.getOrDefault(CallContext.class, null) instanceof CallContext call && !call.hasEnded()) {
+				PinnedLeases.unwrap(call.allLeases()).forEach(check::add);
+			}
+			this.binding.leasesOfCurrentThread().forEach(check::add);
 			return super.create().doOnCancel(() -> R2dbcTransaction.abandonSuspended(context))
+				.doOnCancel(check::end)
+				.doOnError((_) -> check.end())
 				.map((target) -> observe(Connection.class, target,
-						new R2dbcTransaction(target, this.fence, context, leases)));
+						new R2dbcTransaction(target, context, check, this.binding.verifier(), this.health)));
 		});
 	}
 

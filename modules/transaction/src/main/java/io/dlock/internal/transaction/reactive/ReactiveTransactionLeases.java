@@ -1,4 +1,4 @@
-package io.dlock.internal.reactive;
+package io.dlock.internal.transaction.reactive;
 
 import java.lang.ref.Reference;
 import java.lang.ref.WeakReference;
@@ -15,8 +15,10 @@ import java.util.concurrent.ConcurrentHashMap;
 
 import io.dlock.Lease;
 import io.dlock.LockLostException;
+import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.PinnedLeases;
+import io.dlock.internal.core.TransactionalLease;
 import io.dlock.internal.transaction.CommitVerifier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
@@ -37,7 +39,7 @@ import org.springframework.transaction.reactive.TransactionSynchronizationManage
  * {@link R2dbcTransaction} reports its end itself. As a last resort, the leases are
  * released when the transaction is garbage collected.
  */
-final class ReactiveTransactionLeases implements TransactionSynchronization {
+public final class ReactiveTransactionLeases implements TransactionSynchronization {
 
 	private static final Duration COMMIT_POLL_INTERVAL = Duration.ofMillis(100);
 
@@ -58,6 +60,8 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 
 	private final @Nullable R2dbcTransaction r2dbc;
 
+	private final ReactiveCommitCheck check;
+
 	private boolean completed;
 
 	private int suspensions;
@@ -66,6 +70,7 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 
 	private ReactiveTransactionLeases(@Nullable R2dbcTransaction r2dbc) {
 		this.r2dbc = r2dbc;
+		this.check = (r2dbc != null) ? r2dbc.check : new ReactiveCommitCheck();
 	}
 
 	/**
@@ -74,7 +79,7 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 	 * completed when a lock is granted, and would never notify a late synchronization.
 	 */
 	@SuppressWarnings("ReferenceEquality") // The set identifies its transaction.
-	static @Nullable ReactiveTransactionLeases of(ContextView context) {
+	public static @Nullable ReactiveTransactionLeases of(ContextView context) {
 		TransactionContext transaction = context.getOrDefault(TransactionContext.class, null);
 		if (transaction == null) {
 			return null;
@@ -108,7 +113,7 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 				? (R2dbcTransaction) open.peekLast() : null;
 		ReactiveTransactionLeases created = new ReactiveTransactionLeases(r2dbc);
 		if (r2dbc != null) {
-			r2dbc.whenFinished(created::complete);
+			var _ = r2dbc.finished.thenRun(created::complete);
 		}
 		manager.registerSynchronization(created);
 		manager.registerSynchronization(new Release(created, transaction));
@@ -118,50 +123,75 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 	}
 
 	/** Spring ends the synchronization before it invokes the completion callbacks. */
-	static boolean isInCompletedTransaction(ContextView context) {
+	public static boolean isInCompletedTransaction(ContextView context) {
 		TransactionContext transaction = context.getOrDefault(TransactionContext.class, null);
 		return transaction != null && transaction.isActualTransactionActive()
 				&& transaction.getSynchronizations() == null;
 	}
 
 	/** Returns the leases that the transaction holds on any of the given keys. */
-	synchronized List<Lease> leasesOf(List<String> keys) {
+	public synchronized List<Lease> leasesOf(List<String> keys) {
 		return keys.stream().map(this.leasesByKey::get).filter(Objects::nonNull).toList();
 	}
 
 	/** Returns the lease that the commit will verify for a key, if any. */
-	synchronized @Nullable Lease leaseOf(String key) {
+	public synchronized @Nullable Lease leaseOf(String key) {
 		return this.completed ? null : this.leasesByKey.get(key);
 	}
 
-	/** Keeps the leases until the transaction completes, unless it already has. */
-	synchronized void hold(List<Lease> leases) {
-		for (Lease lease : leases) {
-			if (!this.completed && !this.leasesByKey.containsKey(lease.key())) {
-				PinnedLeases.pin(List.of(lease)).leases().forEach((own) -> this.leasesByKey.put(own.key(), own));
-			}
+	/** Returns the lease that is kept for the key, or null after the completion. */
+	private synchronized @Nullable Lease hold(Lease lease) {
+		if (!this.completed && !this.leasesByKey.containsKey(lease.key())) {
+			PinnedLeases.pin(List.of(lease)).leases().forEach((own) -> this.leasesByKey.put(own.key(), own));
 		}
+		return leaseOf(lease.key());
 	}
 
 	/**
-	 * Keeps leases that have been acquired in this transaction.
+	 * Keeps leases until the transaction completes, unless it already has.
 	 * @throws IllegalStateException if a lock is too late to protect the transaction
 	 */
-	void join(List<Lease> leases) {
-		hold(leases);
-		for (Lease lease : leases) {
-			Lease held = leaseOf(lease.key());
-			if (held != null && this.r2dbc != null) {
-				this.r2dbc.join(held);
+	public void join(List<Lease> leases) {
+		try {
+			PinnedLeases.unwrap(leases.stream().map(this::hold).filter(Objects::nonNull).toList())
+				.forEach((this.r2dbc != null) ? this.r2dbc::join : this.check::add);
+		}
+		catch (RuntimeException ex) {
+			failCommit(ex);
+			throw ex;
+		}
+	}
+
+	/** Fails the commit, because the application may handle the rejection of a lock. */
+	public void failCommit(RuntimeException rejection) {
+		this.check.reject(rejection);
+	}
+
+	/**
+	 * Returns the failure of a call as its caller should see it. Work that has lost a
+	 * lock is cancelled or fails with any exception, which must be retryable if the loss
+	 * rolls its transaction back.
+	 * @param own the transaction that the call's method has begun, if any
+	 */
+	public static Throwable translate(Throwable failure, List<Lease> leases, @Nullable ReactiveTransactionLeases own) {
+		if (failure instanceof StaleLockException || (own != null && own.check.hasPassed())) {
+			return failure;
+		}
+		for (TransactionalLease lease : PinnedLeases.unwrap(leases)) {
+			if (lease.lossException() instanceof LockLostException loss && ReactiveCommitCheck.rollsBack(lease)) {
+				StaleLockException rejection = CommitVerifier.toRetryable(loss);
+				rejection.addSuppressed(failure);
+				return rejection;
 			}
 		}
+		return failure;
 	}
 
 	/**
 	 * Reports that the method that began the transaction has ended or was cancelled.
 	 * Unless its commit has begun, the transaction can now only roll back.
 	 */
-	void onOwnerEnded() {
+	public void onOwnerEnded() {
 		synchronized (this) {
 			if (this.suspensions == 0 || this.committing) {
 				return;
@@ -188,6 +218,9 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 			}
 		}
 		this.leasesByKey.values().forEach(Lease::assertHeld);
+		if (this.r2dbc == null) { // Otherwise, the final check follows all callbacks.
+			this.check.pass();
+		}
 	}
 
 	@Override
@@ -246,6 +279,9 @@ final class ReactiveTransactionLeases implements TransactionSynchronization {
 	private void complete() {
 		synchronized (this) {
 			this.completed = true;
+		}
+		if (this.r2dbc == null) {
+			this.check.end();
 		}
 		release(this.leasesByKey.values());
 	}

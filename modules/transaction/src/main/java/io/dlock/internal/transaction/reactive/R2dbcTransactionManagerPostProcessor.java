@@ -1,7 +1,11 @@
-package io.dlock.internal.reactive;
+package io.dlock.internal.transaction.reactive;
 
 import java.util.function.BooleanSupplier;
 
+import io.dlock.internal.fence.GateHealth;
+import io.dlock.internal.transaction.SpringTransactionBinding;
+
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.r2dbc.connection.R2dbcTransactionManager;
 
@@ -10,21 +14,19 @@ import org.springframework.r2dbc.connection.R2dbcTransactionManager;
  * read late, because a post-processor is created before the properties are bound.
  *
  * @param advisoryLocks whether commits are fenced
- * @param rejectLateLocks whether a late lock is rejected instead of logged
- * @param onFenced runs for each manager whose commits are fenced
  */
-public record R2dbcTransactionManagerPostProcessor(BooleanSupplier advisoryLocks, BooleanSupplier rejectLateLocks,
-		Runnable onFenced) implements BeanPostProcessor {
+public record R2dbcTransactionManagerPostProcessor(ObjectProvider<SpringTransactionBinding> binding,
+		BooleanSupplier advisoryLocks) implements BeanPostProcessor {
 
 	@Override
 	public Object postProcessAfterInitialization(Object bean, String beanName) {
 		if (bean instanceof R2dbcTransactionManager manager && manager.getConnectionFactory() != null
 				&& !(manager.getConnectionFactory() instanceof ObservedConnectionFactory)) {
-			R2dbcFence fence = new R2dbcFence(beanName, this.advisoryLocks.getAsBoolean(),
-					this.rejectLateLocks.getAsBoolean());
-			manager.setConnectionFactory(new ObservedConnectionFactory(manager.getConnectionFactory(), fence));
-			if (this.advisoryLocks.getAsBoolean()) {
-				this.onFenced.run();
+			GateHealth health = this.advisoryLocks.getAsBoolean() ? new GateHealth(beanName, true) : null;
+			manager.setConnectionFactory(
+					new ObservedConnectionFactory(manager.getConnectionFactory(), this.binding.getObject(), health));
+			if (health != null) {
+				this.binding.getObject().keepGatesBesideTables();
 			}
 		}
 		return bean;

@@ -1,0 +1,252 @@
+package io.dlock.internal.transaction.reactive;
+
+import java.util.Deque;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.function.Supplier;
+
+import io.dlock.Lease;
+import io.dlock.internal.core.DefaultLeaseGroup;
+import io.dlock.internal.core.PinnedLeases;
+import io.dlock.internal.core.TransactionalLease;
+import io.dlock.internal.fence.GateHealth;
+import io.dlock.internal.transaction.CommitVerifier;
+import io.r2dbc.spi.Connection;
+import io.r2dbc.spi.IsolationLevel;
+import io.r2dbc.spi.TransactionDefinition;
+import io.r2dbc.spi.Wrapped;
+import org.jspecify.annotations.Nullable;
+import org.reactivestreams.Publisher;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+
+import org.springframework.transaction.reactive.TransactionContext;
+
+/**
+ * Protects the transaction on one R2DBC connection, whose statements it sees. The
+ * {@linkplain io.dlock.internal.transaction.reactive package} explains its states. This
+ * class is thread-safe.
+ */
+final class R2dbcTransaction {
+
+	/** The key of the open transactions among Spring's resources, innermost last. */
+	static final String OPEN = "io.dlock.r2dbc-transactions";
+
+	final ReactiveCommitCheck check;
+
+	/** Completes when nothing more can be committed. */
+	final CompletableFuture<Void> finished = new CompletableFuture<>();
+
+	private final Connection connection;
+
+	/** The driver's connection, without the wrappers of a pool or a proxy. */
+	private final Connection session;
+
+	private final R2dbcGate gate;
+
+	private final CommitVerifier verifier;
+
+	private final Deque<R2dbcTransaction> open;
+
+	/** The keys whose earlier commits the next statement has to wait for. */
+	private final Set<String> newKeys = ConcurrentHashMap.newKeySet();
+
+	/** Completes when all statements have reached the driver. Written under a monitor. */
+	private volatile CompletableFuture<?> lastTurn = CompletableFuture.completedFuture(null);
+
+	/** Null unless the transaction has begun, and has not ended. */
+	private volatile @Nullable TransactionDefinition definition;
+
+	private volatile boolean hasExecuted;
+
+	/**
+	 * Creates a transaction that has not begun yet.
+	 * @param check has the leases under which it begins
+	 * @param health null if advisory locks are disabled
+	 */
+	R2dbcTransaction(Connection connection, TransactionContext context, ReactiveCommitCheck check,
+			CommitVerifier verifier, @Nullable GateHealth health) {
+		this.connection = connection;
+		this.session = unwrap(connection);
+		this.gate = new R2dbcGate(connection, this.session, health);
+		this.verifier = verifier;
+		this.check = check;
+		this.open = openIn(context);
+		check.leases().forEach((lease) -> this.newKeys.add(lease.key()));
+	}
+
+	private static Connection unwrap(Connection connection) {
+		return (connection instanceof Wrapped<?> wrapper && wrapper.unwrap() instanceof Connection target)
+				? unwrap(target) : connection;
+	}
+
+	@SuppressWarnings("unchecked")
+	private static Deque<R2dbcTransaction> openIn(TransactionContext context) {
+		return (Deque<R2dbcTransaction>) context.getResources()
+			.computeIfAbsent(OPEN, (_) -> new ConcurrentLinkedDeque<>());
+	}
+
+	/**
+	 * Called when a subscriber cancels while a transaction begins. Spring then neither
+	 * resumes nor rolls back the transactions that it has suspended for that one.
+	 */
+	static void abandonSuspended(TransactionContext context) {
+		if (context.getSynchronizations() == null) {
+			openIn(context).forEach(R2dbcTransaction::abandon);
+		}
+	}
+
+	/** Closing the session frees the rows for the next holder, and prevents a commit. */
+	private void abandon() {
+		if (this.hasExecuted && !this.check.leases().isEmpty()) {
+			Mono.from(this.session.close()).onErrorComplete().subscribe();
+		}
+		finish();
+	}
+
+	private void finish() {
+		this.check.end();
+		this.finished.complete(null);
+	}
+
+	Mono<Void> begin(TransactionDefinition definition) {
+		return Mono.deferContextual((context) -> {
+			this.definition = definition;
+			this.open.add(this);
+			CompletableFuture<Void> begun = new CompletableFuture<>();
+			var _ = awaitNewKeys(false).then(Mono.defer(() -> Mono.from(this.connection.beginTransaction(definition))))
+				.contextWrite(context)
+				.toFuture()
+				.whenComplete((_, failure) -> {
+					// After a cancellation, Spring would never return the connection.
+					if (!((failure != null) ? begun.completeExceptionally(failure) : begun.complete(null))) {
+						close().onErrorComplete().subscribe();
+					}
+				});
+			return Mono.fromFuture(begun);
+		});
+	}
+
+	/** Spring would wrap a failure of the begin, so the next statement reports it. */
+	private Mono<Void> awaitNewKeys(boolean begun) {
+		List<String> keys = (this.definition != null) ? List.copyOf(this.newKeys) : List.of();
+		keys.forEach(this.newKeys::remove);
+		return Mono.fromRunnable(this::assertNotRejected)
+			.then(Mono.defer(() -> this.gate.await(keys, begun)))
+			.doOnError(RuntimeException.class, this.check::reject)
+			.onErrorComplete();
+	}
+
+	/**
+	 * Adds a lease that has been acquired in this transaction.
+	 * @throws IllegalStateException if the transaction's snapshot may precede the lock
+	 */
+	void join(TransactionalLease lease) {
+		TransactionDefinition current = this.definition;
+		if (current == null || !this.check.add(lease)) {
+			return;
+		}
+		this.newKeys.add(lease.key());
+		if (this.hasExecuted && isMySql() && !isReadOnly(current)
+				&& current.getAttribute(TransactionDefinition.ISOLATION_LEVEL) == null
+				&& IsolationLevel.REPEATABLE_READ.equals(this.session.getTransactionIsolationLevel())) {
+			this.verifier.reportLateLock(current.getAttribute(TransactionDefinition.NAME), lease.key());
+		}
+	}
+
+	/** One driver reports a description of the server's build as the product's name. */
+	private boolean isMySql() {
+		return (this.session.getClass().getName() + this.session.getMetadata().getDatabaseProductName())
+			.matches("(?i).*(mysql|mariadb).*");
+	}
+
+	private static boolean isReadOnly(TransactionDefinition definition) {
+		return Boolean.TRUE.equals(definition.getAttribute(TransactionDefinition.READ_ONLY));
+	}
+
+	/**
+	 * Sends a statement in its turn. Drivers send a statement even if its subscriber has
+	 * cancelled. Here, it either sees the cancellation, or the rollback waits for it.
+	 */
+	<T> Flux<T> execute(Publisher<T> statement) {
+		return Flux.from((subscriber) -> {
+			this.hasExecuted = true;
+			CompletableFuture<Void> turn = new CompletableFuture<>();
+			Mono.fromFuture(turn, true)
+				.doOnSuccess((_) -> assertNotRejected())
+				.thenMany(statement)
+				.subscribe(subscriber);
+			CompletableFuture<Void> queued = new CompletableFuture<>();
+			synchronized (this) {
+				// Dependent stages run in a loop, so many turns cannot overflow the
+				// stack.
+				this.lastTurn = CompletableFuture.allOf(this.lastTurn, queued)
+					.thenCompose((_) -> awaitNewKeys(true).toFuture())
+					.handle((_, _) -> turn.complete(null));
+			}
+			queued.complete(null); // Nothing runs under the monitor.
+		});
+	}
+
+	/** The statements of Spring's callbacks follow the end, and are never rejected. */
+	private void assertNotRejected() {
+		if (this.definition != null) {
+			this.check.assertNotRejected();
+		}
+	}
+
+	private Mono<Void> afterLastTurn(Supplier<Publisher<Void>> command) {
+		return Mono.fromFuture(() -> this.lastTurn, true).then(Mono.defer(() -> Mono.from(command.get())));
+	}
+
+	@SuppressWarnings("FutureReturnValueIgnored") // A release reports its own failure.
+	Mono<Void> commit(Supplier<Publisher<Void>> command) {
+		return afterLastTurn(() -> {
+			TransactionDefinition current = this.definition;
+			if (current == null) {
+				return command.get();
+			}
+			this.check.verify();
+			// A call that ends meanwhile must not release its locks during the commit.
+			return Mono.using(() -> PinnedLeases.pinAll(this.check.leases()),
+					(_) -> (isReadOnly(current) ? Mono.empty() : fence()).then(Mono.fromRunnable(this.check::pass))
+						.then(afterLastTurn(command))
+						.then(end()),
+					DefaultLeaseGroup::releaseAsync);
+		});
+	}
+
+	private Mono<Void> fence() {
+		// A transaction can outlive the call that has begun it, and thus its locks.
+		List<TransactionalLease> leases = this.check.leases().stream().filter(Lease::isValid).toList();
+		return this.gate.lock(leases)
+			.then(Mono.fromFuture(() -> PinnedLeases.onEventThread(this.verifier.revalidate(leases), leases), true));
+	}
+
+	Mono<Void> rollback() {
+		Mono<Void> end = end().then(Mono.fromRunnable(this::finish));
+		return Mono
+			.fromRunnable(() -> this.check.reject(new CancellationException("The transaction is being rolled back")))
+			.then(afterLastTurn(this.connection::rollbackTransaction))
+			.onErrorResume((ex) -> end.then(Mono.error(ex)))
+			.then(end);
+	}
+
+	Mono<Void> close() {
+		return Mono.defer(() -> (this.definition != null) ? rollback().onErrorComplete() : Mono.empty())
+			.then(Mono.fromRunnable(this::finish))
+			.then(Mono.defer(() -> Mono.from(this.connection.close())));
+	}
+
+	private Mono<Void> end() {
+		return this.gate.unlock().then(Mono.fromRunnable(() -> {
+			this.definition = null;
+			this.open.remove(this);
+		}));
+	}
+
+}
