@@ -55,7 +55,8 @@ public final class GateHealth {
 	}
 
 	public boolean isDisabled(String database) {
-		return this.disabledUntil.get(database) instanceof Long until && System.nanoTime() - until < 0;
+		Long until = this.disabledUntil.get(database);
+		return until != null && System.nanoTime() - until < 0;
 	}
 
 	public boolean isVerified(String database) {

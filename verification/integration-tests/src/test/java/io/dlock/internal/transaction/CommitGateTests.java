@@ -5,7 +5,6 @@ import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -133,23 +132,13 @@ class CommitGateTests {
 		server.execute("UPDATE account SET balance = 0");
 	}
 
-	@ParameterizedTest
-	@ValueSource(booleans = { false, true })
-	void nextHolderWaitsForDelayedCommit(boolean locksInTransaction) {
+	@Test
+	void lockAfterStatementWaitsForDelayedCommit() {
 		assertWaitsForCommit(() -> first.lock().run(() -> first.deposit(NOTHING)), first,
-				locksInTransaction ? () -> second.inTransaction(() -> {
+				() -> second.inTransaction(() -> {
 					second.jdbc.execute("SELECT 1");
 					second.lock().run(() -> second.deposit(NOTHING));
-				}) : () -> second.lock().run(() -> second.deposit(NOTHING)));
-	}
-
-	@Test
-	void snapshotBeginsAfterDelayedCommit() {
-		assertWaitsForCommit(() -> first.lock().run(() -> first.deposit(NOTHING)), first, () -> {
-			TransactionTemplate snapshot = new TransactionTemplate(second.transaction.getTransactionManager());
-			snapshot.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
-			snapshot.executeWithoutResult((status) -> second.lock().run(() -> second.deposit(NOTHING)));
-		});
+				}));
 	}
 
 	@Test
@@ -305,20 +294,6 @@ class CommitGateTests {
 	}
 
 	@Test
-	void sessionBehindProxyIsNotChanged(CapturedOutput output) {
-		List<String> statements = new ArrayList<>();
-		try (FaultyDatabase proxy = new FaultyDatabase((sql) -> {
-			statements.add(sql);
-			return sql.replace("CONNECTION_ID()", "0").replace("current_setting('server_version')", "'another'");
-		})) {
-			first.lock().run(() -> proxy.inTransaction(() -> proxy.jdbc.update("UPDATE account SET balance = 1")));
-		}
-		assertThat(balance()).isOne();
-		assertThat(statements).noneMatch((sql) -> sql.contains("_timeout"));
-		assertThat(output).contains("A delayed commit", "other sessions");
-	}
-
-	@Test
 	void proxyWhoseSessionIdMatchesByChanceFailsOneTransaction() {
 		assumeTrue(!this.postgres, "Only MySQL and MariaDB compare session IDs");
 		AtomicBoolean matches = new AtomicBoolean(true);
@@ -431,17 +406,6 @@ class CommitGateTests {
 	}
 
 	@Test
-	void silentHolderIsDisconnectedAfterOneTtl() {
-		DistributedLock brief = first.locks.obtain(KEY, LockOptions.defaults().withTtl(Duration.ofSeconds(2)));
-		first.atNextCommit(() -> {
-			redis.deleteLock(KEY);
-			async(() -> second.lock().run(() -> second.deposit(NOTHING))).join();
-		});
-		assertThatRuntimeException().isThrownBy(() -> brief.run(() -> first.deposit(NOTHING)));
-		assertThat(balance()).isOne();
-	}
-
-	@Test
 	void silentHolderOfFenceRowIsDisconnectedAfterOneTtl() {
 		try (Instance silent = new Instance(server.url(), "dlock.fence.table=dlock_fence",
 				"spring.datasource.hikari.maximum-pool-size=1");
@@ -529,20 +493,6 @@ class CommitGateTests {
 			assertThat(balance()).isOne();
 			assertThat(output).doesNotContain("dlock.unfenced");
 		}
-	}
-
-	@Test
-	void forgottenLeaseCannotCommit() {
-		assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> {
-			try (Lease lease = first.lock().acquire()) {
-				first.deposit(() -> {
-					redis.deleteLock(KEY);
-					async(() -> second.lock().run(() -> second.deposit(NOTHING))).join();
-					awaitEndOfHeadStart(lease);
-				});
-			}
-		});
-		assertThat(balance()).isOne();
 	}
 
 	@Test

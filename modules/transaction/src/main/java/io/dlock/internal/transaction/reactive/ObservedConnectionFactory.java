@@ -59,7 +59,8 @@ final class ObservedConnectionFactory extends DelegatingConnectionFactory implem
 				return super.create();
 			}
 			ReactiveCommitCheck check = new ReactiveCommitCheck();
-			if (subscriber.getOrDefault(CallContext.class, null) instanceof CallContext call && !call.hasEnded()) {
+			CallContext call = subscriber.getOrDefault(CallContext.class, null);
+			if (call != null && !call.hasEnded()) {
 				PinnedLeases.unwrap(call.allLeases()).forEach(check::add);
 			}
 			this.binding.leasesOfCurrentThread().forEach(check::add);

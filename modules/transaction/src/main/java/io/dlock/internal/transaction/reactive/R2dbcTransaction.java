@@ -76,6 +76,7 @@ final class R2dbcTransaction {
 		this.verifier = verifier;
 		this.check = check;
 		this.open = openIn(context);
+		var _ = this.finished.thenRun(check::end);
 		check.leases().forEach((lease) -> this.newKeys.add(lease.key()));
 	}
 
@@ -105,11 +106,6 @@ final class R2dbcTransaction {
 		if (this.hasExecuted && !this.check.leases().isEmpty()) {
 			Mono.from(this.session.close()).onErrorComplete().subscribe();
 		}
-		finish();
-	}
-
-	private void finish() {
-		this.check.end();
 		this.finished.complete(null);
 	}
 
@@ -228,7 +224,7 @@ final class R2dbcTransaction {
 	}
 
 	Mono<Void> rollback() {
-		Mono<Void> end = end().then(Mono.fromRunnable(this::finish));
+		Mono<Void> end = end().then(Mono.fromRunnable(() -> this.finished.complete(null)));
 		return Mono
 			.fromRunnable(() -> this.check.reject(new CancellationException("The transaction is being rolled back")))
 			.then(afterLastTurn(this.connection::rollbackTransaction))
@@ -238,7 +234,7 @@ final class R2dbcTransaction {
 
 	Mono<Void> close() {
 		return Mono.defer(() -> (this.definition != null) ? rollback().onErrorComplete() : Mono.empty())
-			.then(Mono.fromRunnable(this::finish))
+			.then(Mono.fromRunnable(() -> this.finished.complete(null)))
 			.then(Mono.defer(() -> Mono.from(this.connection.close())));
 	}
 

@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 
 import io.dlock.internal.core.TransactionalLease;
 import io.dlock.internal.transaction.CommitVerifier;
@@ -32,9 +33,8 @@ final class ReactiveCommitCheck {
 
 	/** Returns whether a lost lease has transactions, of which none can commit. */
 	static boolean rollsBack(TransactionalLease lost) {
-		List<ReactiveCommitCheck> checks = List.of(running.toArray(new ReactiveCommitCheck[0]))
-			.stream()
-			.filter((check) -> check.leasesByKey.get(lost.key()) == lost)
+		List<ReactiveCommitCheck> checks = Stream.of(running.toArray(new ReactiveCommitCheck[0]))
+			.filter((check) -> lost.equals(check.leasesByKey.get(lost.key())))
 			.toList();
 		return !checks.isEmpty() && checks.stream().noneMatch(ReactiveCommitCheck::hasPassed);
 	}
@@ -61,8 +61,8 @@ final class ReactiveCommitCheck {
 	}
 
 	void assertNotRejected() {
-		if (this.rejection instanceof RuntimeException reason) {
-			throw reason;
+		if (this.rejection != null) {
+			throw this.rejection;
 		}
 	}
 

@@ -178,7 +178,8 @@ public final class ReactiveTransactionLeases implements TransactionSynchronizati
 			return failure;
 		}
 		for (TransactionalLease lease : PinnedLeases.unwrap(leases)) {
-			if (lease.lossException() instanceof LockLostException loss && ReactiveCommitCheck.rollsBack(lease)) {
+			LockLostException loss = lease.lossException();
+			if (loss != null && ReactiveCommitCheck.rollsBack(lease)) {
 				StaleLockException rejection = CommitVerifier.toRetryable(loss);
 				rejection.addSuppressed(failure);
 				return rejection;
