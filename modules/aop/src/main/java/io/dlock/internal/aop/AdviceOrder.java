@@ -4,6 +4,9 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.function.Function;
+
+import org.aopalliance.aop.Advice;
 
 import org.springframework.aop.Advisor;
 import org.springframework.aop.MethodMatcher;
@@ -38,20 +41,26 @@ final class AdviceOrder {
 
 	private final Advisor completedTransaction;
 
+	private final Function<List<Advice>, Advisor> transactionManager;
+
 	/**
 	 * Creates the order for dlock's advice.
 	 * @param outerLocks the interceptors of the annotations of other modules
 	 * @param reactiveTransaction connects a reactive method to its own transaction
 	 * @param completedTransaction inspects the transaction that a locked method has
 	 * joined
+	 * @param transactionManager declares the manager that a bean's transaction advice
+	 * uses
 	 */
 	AdviceOrder(List<LockInterceptor> outerLocks, LockInterceptor withLock, LockInterceptor withPermit,
-			Advisor reactiveTransaction, Advisor completedTransaction) {
+			Advisor reactiveTransaction, Advisor completedTransaction,
+			Function<List<Advice>, Advisor> transactionManager) {
 		this.outerLocks = outerLocks.stream().map(AdviceOrder::createAdvisor).toList();
 		this.withLock = createAdvisor(withLock);
 		this.withPermit = withPermit;
 		this.reactiveTransaction = reactiveTransaction;
 		this.completedTransaction = completedTransaction;
+		this.transactionManager = transactionManager;
 	}
 
 	private static Advisor createAdvisor(LockInterceptor interceptor) {
@@ -66,6 +75,13 @@ final class AdviceOrder {
 		Deque<Advisor> remaining = new ArrayDeque<>(existing);
 		List<Advisor> chain = new ArrayList<>();
 		chain.add(ExposeBeanNameAdvisors.createAdvisorIntroducingNamedBean(beanName));
+		List<Advice> transactions = existing.stream()
+			.filter(AdviceOrder::isTransaction)
+			.map(Advisor::getAdvice)
+			.toList();
+		if (!transactions.isEmpty()) {
+			chain.add(this.transactionManager.apply(transactions));
+		}
 
 		// The lock of another module's annotation surrounds all existing advice.
 		chain.addAll(this.outerLocks);
@@ -94,7 +110,7 @@ final class AdviceOrder {
 		}
 
 		chain.addAll(remaining);
-		if (existing.stream().anyMatch(AdviceOrder::isTransaction)) {
+		if (!transactions.isEmpty()) {
 			chain.add(this.completedTransaction);
 		}
 		if (hasReactiveMethods) {

@@ -4,6 +4,7 @@ import java.util.stream.Stream;
 
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aot.hint.MemberCategory;
 import org.springframework.aot.hint.RuntimeHints;
 import org.springframework.aot.hint.RuntimeHintsRegistrar;
 import org.springframework.aot.hint.TypeReference;
@@ -18,6 +19,9 @@ class AopRuntimeHints implements RuntimeHintsRegistrar {
 					"kotlinx.coroutines.reactor.MonoKt", "org.springframework.transaction.reactive.TransactionContext",
 					"org.springframework.transaction.annotation.AnnotationTransactionAttributeSource")
 			.forEach((name) -> hints.reflection().registerType(TypeReference.of(name)));
+		hints.reflection()
+			.registerType(TypeReference.of("org.springframework.transaction.interceptor.TransactionAspectSupport"),
+					MemberCategory.INVOKE_DECLARED_METHODS);
 	}
 
 }

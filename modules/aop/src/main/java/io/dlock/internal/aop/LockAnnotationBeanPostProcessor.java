@@ -85,15 +85,16 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 		for (LockInterceptor interceptor : interceptors) {
 			methodsWithLock = Pointcuts.union(interceptor.pointcut(), methodsWithLock);
 		}
-		Pointcut lockedMethods = Pointcuts.union(methodsWithLock, withPermit.pointcut());
+		Pointcut locked = methodsWithLock;
+		Pointcut lockedMethods = Pointcuts.union(locked, withPermit.pointcut());
 		this.advisor = new DefaultPointcutAdvisor(lockedMethods, withLock);
 		Advisor innermost = new DefaultPointcutAdvisor(
 				new ComposablePointcut(lockedMethods).intersection(ReactiveMethods.MATCHER),
 				new InnermostInterceptor(this.reactiveAdvice::obtain));
-		Advisor completedTransaction = new DefaultPointcutAdvisor(methodsWithLock,
+		Advisor completedTransaction = new DefaultPointcutAdvisor(locked,
 				new CompletedTransactionInterceptor(registry, new CompletedTransactionWarning()));
-		this.adviceOrder = new AdviceOrder(List.of(interceptors), withLock, withPermit, innermost,
-				completedTransaction);
+		this.adviceOrder = new AdviceOrder(List.of(interceptors), withLock, withPermit, innermost, completedTransaction,
+				(advice) -> new DefaultPointcutAdvisor(locked, new TransactionManagerInterceptor(registry, advice)));
 	}
 
 	/** Validates the lifecycle callbacks before any of them can run without its lock. */
@@ -249,7 +250,8 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 
 		@Override
 		public @Nullable Object invoke(MethodInvocation invocation) throws Throwable {
-			if (this.registry.get().isInCompletedTransaction() && TransactionDetector.hasJoinedTransaction()) {
+			if (this.registry.get().transactionBinding().isInCompletedTransaction()
+					&& TransactionDetector.hasJoinedTransaction()) {
 				this.warning.report(invocation);
 			}
 			return invocation.proceed();

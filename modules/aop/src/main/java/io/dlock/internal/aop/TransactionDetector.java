@@ -1,11 +1,15 @@
 package io.dlock.internal.aop;
 
 import java.lang.reflect.Method;
+import java.util.List;
+import java.util.Objects;
 
 import io.dlock.StaleLockException;
 import org.aopalliance.aop.Advice;
+import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.support.AopUtils;
 import org.springframework.transaction.NoTransactionException;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionStatus;
@@ -15,6 +19,7 @@ import org.springframework.transaction.interceptor.TransactionAttribute;
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
 import org.springframework.transaction.interceptor.TransactionInterceptor;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
 
 /**
  * Detects declarative transactions without requiring {@code spring-tx} on the class path.
@@ -54,11 +59,46 @@ public final class TransactionDetector {
 		return SPRING_TX_PRESENT && Delegate.hasJoinedTransaction();
 	}
 
+	/**
+	 * Returns the manager whose transaction a method joins, or else begins.
+	 * @param advice the transaction interceptors of the method's bean
+	 * @return null if there is no such manager, or more than one
+	 */
+	static @Nullable Object findManager(List<Advice> advice, MethodInvocation invocation) {
+		Class<?> beanClass = AopUtils.getTargetClass(Objects.requireNonNull(invocation.getThis()));
+		List<Object> managers = advice.stream()
+			.map((interceptor) -> Delegate.findManager(interceptor, invocation.getMethod(), beanClass))
+			.filter(Objects::nonNull)
+			.distinct()
+			.toList();
+		return (managers.size() == 1) ? managers.getFirst() : null;
+	}
+
 	/** Only loaded if {@code spring-tx} is present. */
 	private static final class Delegate {
 
 		private static final TransactionAttributeSource attributeSource = new AnnotationTransactionAttributeSource(
 				false);
+
+		/** Only the interceptor knows its default manager, which a repository can set. */
+		private static final Method determineManager = Objects
+			.requireNonNull(ReflectionUtils.findMethod(TransactionAspectSupport.class, "determineTransactionManager",
+					TransactionAttribute.class, Class.class));
+
+		static {
+			ReflectionUtils.makeAccessible(determineManager);
+		}
+
+		static @Nullable Object findManager(Advice advice, Method method, Class<?> beanClass) {
+			TransactionAttributeSource source = ((TransactionInterceptor) advice).getTransactionAttributeSource();
+			TransactionAttribute attribute = (source != null) ? source.getTransactionAttribute(method, beanClass)
+					: null;
+			// With SUPPORTS, the method may have no transaction other than its caller's.
+			if (attribute == null || attribute.getPropagationBehavior() == TransactionDefinition.PROPAGATION_SUPPORTS) {
+				return null;
+			}
+			return ReflectionUtils.invokeMethod(determineManager, advice, attribute, beanClass);
+		}
 
 		static boolean writesInCallerTransaction(Method method, Class<?> beanClass) {
 			TransactionAttribute attribute = attributeSource.getTransactionAttribute(method, beanClass);

@@ -42,8 +42,12 @@ final class TransactionBridge {
 		return this.binding.isActive();
 	}
 
-	boolean isInCompletedTransaction() {
-		return this.binding.isInCompletedTransaction();
+	TransactionBinding binding() {
+		return this.binding;
+	}
+
+	boolean releaseCompleted() {
+		return this.binding.releaseCompleted();
 	}
 
 	List<HeldLease> boundLeases(String key) {

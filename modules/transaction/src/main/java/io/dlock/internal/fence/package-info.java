@@ -39,8 +39,9 @@
  * <li>MySQL's locks are exclusive and belong to the session. Each key therefore has eight
  * lanes, and a connection that fails to release its locks is closed. The gate is off if
  * JPA returns its connection during the commit.
- * <li>The gate is off unless the driver is an official one and no proxy is found to map
- * the connection to other sessions. The idle timeout could otherwise end some shards of a
+ * <li>Like the table of the JDBC store, the gate is off by default except for
+ * {@code TestedConnections}. It also needs an official driver, and no proxy may map the
+ * connection to other sessions. The idle timeout could otherwise end some shards of a
  * transaction, while the others commit.
  * <li>Only an error that shows advisory locks to be unavailable turns the gate off. Any
  * other rejects the transaction, even if the application catches the exception.
@@ -84,8 +85,8 @@
  *
  * <h2>Preparing a lease</h2>
  * <p>
- * A transaction sees the fence only at its commit. An earlier query would start its
- * snapshot, make a lazy data source select its target, and rule out
+ * A transaction sees the fence only at its commit.An earlier query would start its
+ * snapshot, make a lazy data source or Hibernate fetch the connection, and rule out
  * {@code SET TRANSACTION}. A thread that holds a connection must also never wait for a
  * second one from the same pool. A lease is therefore prepared on the first available of
  * these connections:

@@ -9,12 +9,12 @@ import java.time.Duration;
  * locks
  * @param revalidation whether to revalidate the leases of a commit that no fence table
  * checks
- * @param commitGates whether the next holder of a lock waits for a commit on a data
- * source without a fence table. Requires Spring JDBC
+ * @param commitGates where the next holder of a lock waits for a commit on a data source
+ * without a fence table. Requires Spring JDBC
  * @param entityCheck whether to reject the use of stale JPA entities under a lock.
  * Requires Spring ORM
  * @param lateLocks what happens to a lock that is younger than its transaction's snapshot
  */
-public record BindingSettings(Duration releaseTimeout, boolean revalidation, boolean commitGates, boolean entityCheck,
-		LateLockPolicy lateLocks) {
+public record BindingSettings(Duration releaseTimeout, boolean revalidation, GatePolicy commitGates,
+		boolean entityCheck, LateLockPolicy lateLocks) {
 }

@@ -4,12 +4,15 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 
+import javax.sql.DataSource;
+
 import io.dlock.internal.fence.CommitGate;
 import io.dlock.internal.fence.TransactionFence;
+import io.dlock.internal.fence.TransactionResources;
 
 /**
- * Selects the fence of each data source: its table if it has one, and otherwise a commit
- * gate. This class is thread-safe.
+ * Selects the fence of each data source: its table for the connections to which that
+ * applies, and otherwise a commit gate. This class is thread-safe.
  */
 final class FenceSelection {
 
@@ -20,13 +23,13 @@ final class FenceSelection {
 
 	private final List<TransactionFence> idleTimeouts = new CopyOnWriteArrayList<>();
 
-	private final boolean gatesEnabled;
+	private final GatePolicy policy;
 
 	private volatile boolean tablesSuffice = true;
 
-	FenceSelection(Supplier<List<TransactionFence>> tables, boolean gatesEnabled) {
+	FenceSelection(Supplier<List<TransactionFence>> tables, GatePolicy policy) {
 		this.tables = tables;
-		this.gatesEnabled = gatesEnabled;
+		this.policy = policy;
 	}
 
 	void keepGatesBesideTables() {
@@ -38,18 +41,24 @@ final class FenceSelection {
 		return this.tablesSuffice;
 	}
 
+	@SuppressWarnings("ReferenceEquality") // Spring binds a pool by identity.
 	synchronized void register(Object manager, String name) {
-		TransactionFence gate = this.gatesEnabled ? TransactionFence.gateFor(manager, name) : null;
-		if (gate != null && !covers(this.gates, gate)) {
-			this.gates.add(gate);
-			this.idleTimeouts
-				.add(new TransactionFence(CommitGate.withoutLocks(name, gate.dataSource()), gate.dataSource()));
+		DataSource dataSource = (this.policy != GatePolicy.NEVER) ? TransactionResources.dataSource(manager) : null;
+		if (dataSource != null && this.gates.stream().noneMatch((gate) -> gate.dataSource() == dataSource)) {
+			this.gates.add(createGate(name, dataSource, true));
+			this.idleTimeouts.add(createGate(name, dataSource, false));
 		}
+	}
+
+	private TransactionFence createGate(String name, DataSource dataSource, boolean locksKeys) {
+		return new TransactionFence(new CommitGate(name, dataSource, locksKeys, this.policy == GatePolicy.IF_TESTED,
+				(connection) -> this.tablesSuffice && TransactionFence.anyAppliesTo(tables(), dataSource, connection)),
+				dataSource);
 	}
 
 	/** Returns whether the application expects its transactions to be fenced. */
 	boolean isEnabled() {
-		return this.gatesEnabled || !tables().isEmpty();
+		return this.policy != GatePolicy.NEVER || !tables().isEmpty();
 	}
 
 	List<TransactionFence> tables() {
@@ -57,22 +66,14 @@ final class FenceSelection {
 	}
 
 	List<TransactionFence> gates() {
-		List<TransactionFence> tables = this.tablesSuffice ? tables() : List.of();
-		return tables.isEmpty() ? this.gates : this.gates.stream().filter((gate) -> !covers(tables, gate)).toList();
+		return this.gates;
 	}
 
 	/**
 	 * Returns what keeps a vanished host from locking the rows of the tables for hours.
 	 */
 	List<TransactionFence> idleTimeouts() {
-		List<TransactionFence> tables = this.tablesSuffice ? tables() : List.of();
-		return tables.isEmpty() ? List.of()
-				: this.idleTimeouts.stream().filter((timeout) -> covers(tables, timeout)).toList();
-	}
-
-	@SuppressWarnings("ReferenceEquality") // Spring binds a pool by identity.
-	private static boolean covers(List<TransactionFence> fences, TransactionFence gate) {
-		return fences.stream().anyMatch((fence) -> fence.dataSource() == gate.dataSource());
+		return tables().isEmpty() ? List.of() : this.idleTimeouts;
 	}
 
 }

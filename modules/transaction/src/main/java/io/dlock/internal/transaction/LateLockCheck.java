@@ -27,7 +27,7 @@ final class LateLockCheck {
 
 	private static final Logger logger = LoggerFactory.getLogger(LateLockCheck.class);
 
-	private static final boolean JDBC_PRESENT = ClassUtils.isPresent("org.springframework.jdbc.core.JdbcTemplate",
+	static final boolean JDBC_PRESENT = ClassUtils.isPresent("org.springframework.jdbc.core.JdbcTemplate",
 			LateLockCheck.class.getClassLoader());
 
 	private static final boolean JPA_PRESENT = Stream
@@ -50,10 +50,10 @@ final class LateLockCheck {
 	}
 
 	/** Checks a lock that is about to join the current transaction. */
-	void beforeJoin(String key, Object manager) {
+	void beforeJoin(String key, Object manager, boolean afterCompletion) {
 		if (JDBC_PRESENT && this.policy != LateLockPolicy.ALLOW) {
 			report(TransactionSynchronizationManager.getCurrentTransactionName(), key,
-					Snapshots.checkTransaction(key, manager, this.fences.tables()));
+					Snapshots.checkTransaction(key, manager, this.fences.tables()), afterCompletion);
 		}
 	}
 
@@ -76,26 +76,34 @@ final class LateLockCheck {
 	}
 
 	/** Rejects a transaction that would inherit a snapshot from before its leases. */
-	void beforeBegin(Object manager, TransactionExecution transaction, Set<TransactionalLease> leases) {
+	void beforeBegin(Object manager, TransactionExecution transaction, Set<TransactionalLease> leases,
+			boolean afterCompletion) {
 		if (manager instanceof ResourceTransactionManager resources) {
 			Object holder = TransactionSynchronizationManager.getResource(resources.getResourceFactory());
 			Map<TransactionalLease, RuntimeException> late = (holder != null) ? this.inherited.get(holder) : null;
 			if (late != null) {
-				leases.forEach((lease) -> report(transaction.getTransactionName(), lease.key(), late.get(lease)));
+				leases.forEach((lease) -> report(transaction.getTransactionName(), lease.key(), late.get(lease),
+						afterCompletion));
 			}
 		}
 	}
 
-	void report(@Nullable String transaction, String key, @Nullable RuntimeException rejection) {
+	/**
+	 * Throws or logs a rejection, if there is one.
+	 * @param afterCompletion whether the lock follows a commit or rollback. Spring would
+	 * then only log the exception, or make a retry repeat the committed work
+	 */
+	void report(@Nullable String transaction, String key, @Nullable RuntimeException rejection,
+			boolean afterCompletion) {
 		if (rejection == null) {
 			return;
 		}
-		if (this.policy != LateLockPolicy.LOG) {
+		if (this.policy != LateLockPolicy.LOG && !afterCompletion) {
 			throw rejection;
 		}
 		if (LateLockSite.of(transaction, key).addTo(this.loggedSites)) {
-			logger.warn("Accepted a late lock because dlock.fence.late-locks=log. This site is not logged again",
-					rejection);
+			logger.warn("Accepted a late lock because {}. This site is not logged again",
+					afterCompletion ? "it follows the end of a transaction" : "dlock.fence.late-locks=log", rejection);
 		}
 	}
 

@@ -16,7 +16,8 @@
  * <h2>The life of a transaction</h2>
  * <p>
  * A transaction gets a handle for each lock that its thread acquires, reenters or unlocks
- * in it. Its commit also requires the locks that the thread held when it began.
+ * in it, unless the {@code TransactionSelector} finds that the locked work commits
+ * elsewhere. Its commit also requires the locks that the thread held when it began.
  * <ol>
  * <li>Before it begins, or when it acquires a lock, the fence prepares each new lease, so
  * that the transaction cannot miss a commit of the previous holder.
@@ -30,7 +31,8 @@
  * dlock flushes first.
  * <li>After the commit, the handles are released. This follows the {@code afterCommit()}
  * callbacks, so that a stale value cannot overwrite a newer one in a cache, and precedes
- * transactional event listeners.
+ * transactional event listeners. A callback that requests another lock releases them
+ * earlier, because it must not wait while it keeps them.
  * <li>After a rollback, a lost lease replaces the application's exception, because
  * interrupted work can fail with any exception and would not be retried.
  * </ol>

@@ -111,7 +111,9 @@ class CommitGateTests {
 		server = DatabaseServer.start(database);
 		assumeTrue(!server.url().startsWith("jdbc:h2"), DatabaseServer.NO_POSTGRES);
 		server.execute("CREATE TABLE account (balance INT)", "INSERT INTO account VALUES (0)");
-		first = new Instance(server.url(), "spring.datasource.hikari.maximum-pool-size=1");
+		// The explicit setting lets it fence through the wrapper of FaultyDatabase.
+		first = new Instance(server.url(), "spring.datasource.hikari.maximum-pool-size=1",
+				"dlock.fence.advisory-locks=true");
 		second = new Instance(server.url());
 	}
 

@@ -28,7 +28,6 @@ import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -155,15 +154,31 @@ class TrailingWorkTests {
 	}
 
 	@Test
-	void lockAfterTrailingReadIsLateOnlyOnMySql() {
-		Throwable failure = catchThrowable(() -> isHeldAfter(Position.AFTER_COMMIT, () -> {
+	void lockAfterTrailingReadIsAccepted() {
+		assertThat(isHeldAfter(Position.AFTER_COMMIT, () -> {
 			this.jdbc.queryForList("SELECT * FROM account");
 			locked(this::deposit);
-		}));
-		if (this.database.equals("mysql")) {
-			assertThat(failure).isInstanceOf(IllegalStateException.class).hasMessageContaining("follows the commit");
-		}
-		assertThat(balance()).isEqualTo((failure != null) ? 0 : 1).isEqualTo(this.database.equals("mysql") ? 0 : 1);
+		})).isTrue();
+		assertThat(balance()).isOne();
+	}
+
+	@ParameterizedTest
+	@EnumSource(names = { "AFTER_COMMIT", "AFTER_COMPLETION" })
+	void lockIsReleasedBeforeListenerRequestsPermit(Position position) {
+		assertThat(isHeldAfter(position, () -> {
+			locked(this::deposit);
+			this.locks.registry().obtainSemaphore("mail", 1).run(Thread::onSpinWait);
+		})).isFalse();
+	}
+
+	@Test
+	void listenerCanUpgradeReadLockThatItHasReleased() {
+		var lock = this.locks.registry().obtainReadWriteLock("account");
+		assertThat(isHeldAfter(Position.AFTER_COMPLETION, () -> {
+			lock.readLock().run(this::deposit);
+			lock.writeLock().run(this::deposit);
+		})).isTrue();
+		assertThat(balance()).isEqualTo(2);
 	}
 
 	/** Returns whether the lock is held once a callback has done its work. */

@@ -169,10 +169,7 @@ class TransactionOutcomeTests {
 	private static Outcome expectedOutcome(Outcome control, Manager manager, Scope scope, Position position,
 			Fault fault) {
 		boolean verified = scope == Scope.OWN || scope == Scope.JOINED;
-		// With JTA, Spring unbinds the connection in beforeCompletion(). The fence only
-		// finds one that was fetched later, and has no baseline for it.
-		boolean lateConnection = scope == Scope.JOINED && position == Position.BEFORE_COMPLETION;
-		boolean fenced = (manager == Manager.JTA) ? lateConnection && fault != Fault.OTHER_HOLDER : verified;
+		boolean fenced = verified && manager != Manager.JTA;
 		if (fault == Fault.NONE || scope == Scope.UNSUPPORTED || (fault != Fault.LOST_LEASE && !fenced)) {
 			return control;
 		}

@@ -1,6 +1,7 @@
 package io.dlock.internal.store.jdbc;
 
 import io.dlock.internal.fence.JdbcFence;
+import io.dlock.internal.fence.JdbcFence.Address;
 import io.dlock.internal.store.StoreEpoch;
 
 /**
@@ -14,7 +15,7 @@ import io.dlock.internal.store.StoreEpoch;
  * @param address the user and URL, as the {@link JdbcFence} compares them
  */
 record VerifiedConnection(StoreConnection connection, LockTable table, SchemaVerifier.Tables tables, StoreEpoch epoch,
-		String address) {
+		Address address) {
 
 	boolean hasSameTableAs(VerifiedConnection other) {
 		return this.epoch.runId().equals(other.epoch.runId()) && this.tables.locks().equals(other.tables.locks());

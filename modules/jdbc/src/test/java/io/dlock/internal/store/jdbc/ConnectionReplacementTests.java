@@ -427,9 +427,9 @@ class ConnectionReplacementTests {
 				await().until(() -> store.fence() != null);
 				route.user = "unprivileged";
 				awaitLogins(route, 2);
-				assertThat(store.fence().appliesTo(application)).isTrue();
+				assertThat(store.fence().appliesTo(application, true)).isTrue();
 				this.first.execute("GRANT ALL ON dlock_locks, dlock_fence TO unprivileged");
-				await().until(() -> !store.fence().appliesTo(application));
+				await().until(() -> !store.fence().appliesTo(application, true));
 			}
 			finally {
 				store.stop();
