@@ -1,0 +1,354 @@
+package io.dlock.internal.transaction.comparison;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+
+import io.dlock.LockException;
+import io.dlock.StaleLockException;
+import io.dlock.internal.transaction.comparison.Step.Api;
+import io.dlock.internal.transaction.comparison.Step.Block;
+import io.dlock.internal.transaction.comparison.Step.Callback;
+import io.dlock.internal.transaction.comparison.Step.Catch;
+import io.dlock.internal.transaction.comparison.Step.Deposit;
+import io.dlock.internal.transaction.comparison.Step.Fail;
+import io.dlock.internal.transaction.comparison.Step.Lock;
+import io.dlock.internal.transaction.comparison.Step.LockedTransaction;
+import io.dlock.internal.transaction.comparison.Step.Mail;
+import io.dlock.internal.transaction.comparison.Step.Manager;
+import io.dlock.internal.transaction.comparison.Step.Phase;
+import io.dlock.internal.transaction.comparison.Step.Read;
+import io.dlock.internal.transaction.comparison.Step.Transaction;
+import io.dlock.internal.transaction.comparison.Step.Write;
+import io.dlock.internal.transaction.comparison.TransactionModel.Physical;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.transaction.TransactionStatus;
+import org.springframework.transaction.annotation.Propagation;
+import org.springframework.transaction.interceptor.TransactionAspectSupport;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/**
+ * Runs the steps of one thread, and records what the application can observe. A step is
+ * identified by its <em>path</em>, such as {@code 1.0.2}, which begins with its thread.
+ */
+final class Interpreter {
+
+	final TransactionModel model = new TransactionModel();
+
+	/** The values that were read, the mails and the exceptions. */
+	final List<String> trace = new CopyOnWriteArrayList<>();
+
+	/** What dlock has done that the documentation does not allow. */
+	final List<String> violations = new CopyOnWriteArrayList<>();
+
+	/** For each refused lock, the transactions of which one must not commit. */
+	private final List<List<Physical>> doomed = new ArrayList<>();
+
+	private final Run run;
+
+	private final Instance instance;
+
+	private final String thread;
+
+	private @Nullable RuntimeException latestCallbackFailure;
+
+	Interpreter(Run run, Instance instance, int thread) {
+		this.run = run;
+		this.instance = instance;
+		this.thread = String.valueOf(thread);
+	}
+
+	void run(List<Step> steps) {
+		try {
+			execute(this.thread, List.of(new Block(new Catch(), steps)));
+		}
+		finally {
+			this.run.rendezvous.leave();
+		}
+		if (this.doomed.stream().anyMatch((candidates) -> candidates.stream().allMatch((it) -> it.committed))) {
+			this.violations.add("A transaction committed although its lock was refused");
+		}
+	}
+
+	private void execute(String parent, List<Step> steps) {
+		for (int i = 0; i < steps.size(); i++) {
+			if (this.run.aborted) {
+				throw new AssertionError("The run has stalled");
+			}
+			execute(parent + "." + i, steps.get(i));
+		}
+	}
+
+	private void execute(String path, Step step) {
+		switch (step) {
+			case Read(Manager database) -> this.trace.add(path + " read " + count(database, this.thread));
+			case Write(Manager database) -> insert(database, path);
+			case Mail _ -> this.trace.add(path + " mail");
+			case Fail _ -> throw new UnsupportedOperationException("The program has failed");
+			case Deposit(String key) -> callLocked(path,
+					new LockedTransaction(List.of(key), new Transaction(Manager.FIRST, Propagation.REQUIRES_NEW)),
+					() -> insert(Manager.FIRST, key + count(Manager.FIRST, key)));
+			case Block(var construct, var steps) -> {
+				Runnable body = () -> execute(path, steps);
+				switch (construct) {
+					case Catch _ -> catchException(path, body);
+					case Callback(Phase phase) -> postpone(path, phase, body);
+					case Lock lock -> lock(path, lock, body);
+					case LockedTransaction method -> callLocked(path, method, body);
+					case Transaction transaction -> transact(path, transaction, body);
+				}
+			}
+		}
+	}
+
+	private @Nullable Integer count(Manager database, String prefix) {
+		this.model.onStatement(database);
+		return this.instance.jdbc(database)
+			.queryForObject("SELECT COUNT(*) FROM work WHERE run = ? AND step LIKE ?", Integer.class, this.run.id,
+					prefix + "%");
+	}
+
+	private void insert(Manager database, String step) {
+		this.model.onStatement(database);
+		this.instance.jdbc(database).update("INSERT INTO work VALUES (?, ?)", this.run.id, step);
+	}
+
+	private void catchException(String path, Runnable body) {
+		try {
+			body.run();
+		}
+		catch (RuntimeException ex) {
+			this.trace.add(path + " caught " + ex.getClass().getSimpleName());
+		}
+	}
+
+	private void postpone(String path, Phase phase, Runnable body) {
+		if (!TransactionSynchronizationManager.isSynchronizationActive()) {
+			body.run();
+			return;
+		}
+		synchronize(TransactionSynchronization.LOWEST_PRECEDENCE, (reached) -> {
+			try {
+				if (reached == phase) {
+					body.run();
+				}
+			}
+			catch (RuntimeException ex) {
+				this.trace.add(path + " failed with " + ex.getClass().getSimpleName());
+				this.latestCallbackFailure = ex;
+				throw ex;
+			}
+		});
+	}
+
+	private static void synchronize(int order, Consumer<Phase> callback) {
+		TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+
+			@Override
+			public int getOrder() {
+				return order;
+			}
+
+			@Override
+			public void beforeCommit(boolean readOnly) {
+				callback.accept(Phase.BEFORE_COMMIT);
+			}
+
+			@Override
+			public void afterCommit() {
+				callback.accept(Phase.AFTER_COMMIT_CALLBACK);
+			}
+
+			@Override
+			public void afterCompletion(int status) {
+				if (status != STATUS_UNKNOWN) {
+					callback.accept(
+							(status == STATUS_COMMITTED) ? Phase.AFTER_COMMIT_LISTENER : Phase.AFTER_ROLLBACK_LISTENER);
+				}
+			}
+
+		});
+	}
+
+	// Locks
+
+	private void lock(String path, Lock lock, Runnable body) {
+		List<Physical> keepers = (lock.api() == Api.NOT_UNTIL_COMMIT) ? List.of() : this.model.keepers(null);
+		new Request(path, lock.keys(), keepers).run((onGrant) -> {
+			Runnable locked = () -> {
+				onGrant.run();
+				body.run();
+			};
+			if (this.run.isControl()) {
+				locked.run();
+			}
+			else {
+				this.instance.lock(lock.api(), lock.keys(), locked);
+			}
+		});
+	}
+
+	private void callLocked(String path, LockedTransaction method, Runnable body) {
+		Transaction declared = method.transaction();
+		new Request(path, method.keys(), this.model.keepers(declared)).run((onGrant) -> new Scope(path, declared)
+			.run((scope) -> this.instance.call(method.keys(), declared, () -> {
+				onGrant.run();
+				scope.enter(TransactionAspectSupport.currentTransactionStatus(), body);
+			})));
+	}
+
+	private void transact(String path, Transaction transaction, Runnable body) {
+		TransactionTemplate template = new TransactionTemplate(this.instance.manager(transaction.manager()));
+		template.setPropagationBehavior(transaction.propagation().value());
+		new Scope(path, transaction).run((scope) -> template.executeWithoutResult((it) -> scope.enter(it, body)));
+	}
+
+	/** Neither the programs nor Spring's transaction managers throw these exceptions. */
+	private static boolean isFromDlock(RuntimeException ex) {
+		return ex instanceof IllegalStateException || ex instanceof LockException || ex instanceof StaleLockException;
+	}
+
+	/** One request for locks. In the control, this class takes the ordinary locks. */
+	private final class Request {
+
+		private final String path;
+
+		private final List<String> keys;
+
+		private final List<Physical> keepers;
+
+		private final AtomicBoolean granted = new AtomicBoolean();
+
+		Request(String path, List<String> keys, List<Physical> keepers) {
+			this.path = path;
+			this.keys = keys;
+			this.keepers = keepers;
+		}
+
+		/** Runs a call, which runs its argument once it has the locks. */
+		void run(Consumer<Runnable> call) {
+			Interpreter.this.model.onRequest(this.keys, this.keepers);
+			List<ReentrantLock> ordinaryLocks = new ArrayList<>();
+			try {
+				Instance.await(() -> {
+					Interpreter.this.run.rendezvous.beforeRequest();
+					if (Interpreter.this.run.isControl()) {
+						Interpreter.this.run.replayRefusal(this.path);
+						for (String key : this.keys) {
+							ordinaryLocks.add(Interpreter.this.run.lockOrdinarily(key));
+						}
+					}
+					return this.keys;
+				});
+				call.accept(this::onGrant);
+			}
+			catch (RuntimeException ex) {
+				if (!this.granted.get() && isFromDlock(ex) && !Interpreter.this.run.isControl()) {
+					onRefusal(ex);
+				}
+				throw ex;
+			}
+			finally {
+				onGrant();
+				Interpreter.this.model.exit(this.keys);
+				ordinaryLocks.forEach(ReentrantLock::unlock);
+			}
+		}
+
+		private void onGrant() {
+			if (!this.granted.getAndSet(true)) {
+				Interpreter.this.run.rendezvous.afterRequest();
+				Interpreter.this.model.enter(this.keys);
+			}
+		}
+
+		private void onRefusal(RuntimeException refusal) {
+			Interpreter.this.run.refusals.put(this.path, refusal);
+			List<Physical> late = Interpreter.this.model.lateFor(this.keys, this.keepers,
+					Interpreter.this.run.environment::refusesLateLocks);
+			if (late.isEmpty() || !String.valueOf(refusal.getMessage()).contains("already executed a statement")) {
+				Interpreter.this.violations.add("Undocumented refusal of the lock: " + refusal);
+			}
+			else {
+				Interpreter.this.doomed.add(late);
+			}
+		}
+
+	}
+
+	/** One call that begins, joins or suspends a transaction. */
+	private final class Scope {
+
+		private final String commitPath;
+
+		private final Transaction declared;
+
+		private @Nullable Physical begun;
+
+		private boolean returned;
+
+		Scope(String path, Transaction declared) {
+			this.commitPath = path + " commit";
+			this.declared = declared;
+		}
+
+		void run(Consumer<Scope> call) {
+			Physical previous = Interpreter.this.model.current(this.declared.manager());
+			try {
+				call.accept(this);
+			}
+			catch (RuntimeException ex) {
+				if (this.returned && isFromDlock(ex) && !ex.equals(Interpreter.this.latestCallbackFailure)
+						&& !Interpreter.this.run.isControl()) {
+					onRefusal(ex);
+				}
+				throw ex;
+			}
+			finally {
+				Interpreter.this.model.restore(this.declared.manager(), previous);
+			}
+		}
+
+		void enter(TransactionStatus status, Runnable body) {
+			if (status.isNewTransaction()) {
+				Physical transaction = new Physical(this.declared.manager());
+				this.begun = transaction;
+				synchronize(TransactionSynchronization.HIGHEST_PRECEDENCE, (phase) -> {
+					transaction.ended = phase != Phase.BEFORE_COMMIT;
+					transaction.committed |= phase == Phase.AFTER_COMMIT_CALLBACK;
+				});
+			}
+			if (status.isNewTransaction() || !status.hasTransaction()) {
+				Interpreter.this.model.replace(this.declared.manager(), this.begun);
+			}
+			body.run();
+			this.returned = true;
+			if (Interpreter.this.run.isControl() && this.begun != null) {
+				synchronize(TransactionSynchronization.LOWEST_PRECEDENCE, (phase) -> {
+					if (phase == Phase.BEFORE_COMMIT) {
+						Interpreter.this.run.replayRefusal(this.commitPath);
+					}
+				});
+			}
+		}
+
+		private void onRefusal(RuntimeException refusal) {
+			boolean hadRefusedLock = Interpreter.this.run.refusals.containsValue(refusal)
+					&& Interpreter.this.doomed.stream().anyMatch((late) -> late.contains(this.begun));
+			boolean stale = this.begun != null && this.begun.lockedLate && refusal instanceof StaleLockException
+					&& Interpreter.this.run.environment.refusesStaleSnapshots(this.begun.manager);
+			Interpreter.this.run.refusals.put(this.commitPath, refusal);
+			if (!hadRefusedLock && !stale) {
+				Interpreter.this.violations.add("Undocumented refusal of the commit: " + refusal);
+			}
+		}
+
+	}
+
+}
