@@ -74,6 +74,10 @@ final class Stack {
 		return this;
 	}
 
+	boolean hasLocksInDatabase() {
+		return this.starter.equals(JDBC_STARTER);
+	}
+
 	Stack only(Database database) {
 		this.databases = List.of(database);
 		return this;
@@ -104,7 +108,7 @@ final class Stack {
 		all.add(Stream.concat(Stream.of(this.shop), this.beans.stream())
 			.map(Class::getName)
 			.collect(Collectors.joining(",", "spring.main.sources=", "")));
-		if (this.starter.equals(REDIS_STARTER)) {
+		if (!hasLocksInDatabase()) {
 			all.addAll(List.of("dlock.host=127.0.0.1", "dlock.port=${shop.redis-port}"));
 		}
 		return all;

@@ -66,7 +66,7 @@ final class StackLauncher implements AutoCloseable {
 			ports.put(database, this.servers.computeIfAbsent(database, StackLauncher::startServer).port());
 		}
 		Plan plan = new Plan("shop%sx".formatted(this.runs.size()), stack.allProperties(), stack.shards(),
-				this.redis.port(), ports, scenarios, withControl);
+				stack.hasLocksInDatabase(), this.redis.port(), ports, scenarios, withControl);
 		this.runs.put(stack, this.executor.submit(() -> run(stack, plan)));
 	}
 

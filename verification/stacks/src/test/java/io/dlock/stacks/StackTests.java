@@ -117,7 +117,9 @@ class StackTests {
 			// The first caller learns that its lock was lost, whether or not it has
 			// committed.
 			assertThat(outcome).matches(Outcome::isBalanced, "is balanced");
-			assertThat(outcome.stored().get(2)).as("The source of the next holder in %s", outcome).isEqualTo(-1);
+			// With a fence table, the first commit wins.
+			int winner = (this.stack.hasLocksInDatabase() && outcome.stored().get(1) != 0) ? 1 : 2;
+			assertThat(outcome.stored().get(winner)).as("The source of the winner in %s", outcome).isEqualTo(-1);
 		}
 		assertThat(this.report.warned() ? "warning" : "fenced").isEqualTo(documented("Delayed commit"));
 	}

@@ -4,6 +4,7 @@ import java.util.List;
 
 import io.dlock.stacks.adapter.AgroalConfiguration;
 import io.dlock.stacks.adapter.AtomikosConfiguration;
+import io.dlock.stacks.adapter.C3p0Configuration;
 import io.dlock.stacks.adapter.DatabaseClientAccounts;
 import io.dlock.stacks.adapter.DynamicDataSourceConfiguration;
 import io.dlock.stacks.adapter.EclipseLinkConfiguration;
@@ -15,6 +16,7 @@ import io.dlock.stacks.adapter.JpaAccounts;
 import io.dlock.stacks.adapter.MyBatisFlexAccounts;
 import io.dlock.stacks.adapter.MyBatisPlusAccounts;
 import io.dlock.stacks.adapter.R2dbcConfiguration;
+import io.dlock.stacks.adapter.SeataConfiguration;
 import io.dlock.stacks.adapter.ShardingSphereConfiguration;
 import io.dlock.stacks.adapter.SpringBatch;
 import io.dlock.stacks.adapter.SpringDataJdbcAccounts;
@@ -39,6 +41,20 @@ final class Stacks {
 
 			new Stack("`JdbcClient`, Spring Batch").libraries("spring-boot-starter-jdbc", "spring-boot-starter-batch")
 				.beans(JdbcClientAccounts.class, SpringBatch.class),
+
+			new Stack("`JdbcClient`, c3p0, OpenTelemetry")
+				.libraries("spring-boot-starter-jdbc", "c3p0", "opentelemetry-jdbc")
+				.without("HikariCP")
+				.beans(JdbcClientAccounts.class, C3p0Configuration.class),
+
+			new Stack("`JdbcClient`, datasource-micrometer, JDBC store").locksInDatabase()
+				.libraries("datasource-micrometer-spring-boot", "spring-boot-micrometer-observation")
+				.beans(JdbcClientAccounts.class),
+
+			new Stack("`JdbcClient`, Seata, JDBC store").locksInDatabase()
+				.libraries("seata-all", "druid", "netty-handler", "jackson-databind")
+				.beans(JdbcClientAccounts.class, SeataConfiguration.class)
+				.properties("dlock.jdbc.data-source=pool"),
 
 			new Stack("Spring Data JDBC, Commons DBCP2").libraries("spring-boot-starter-data-jdbc", "commons-dbcp2")
 				.without("HikariCP")
@@ -69,6 +85,11 @@ final class Stacks {
 				.beans(ExposedAccounts.class),
 
 			new Stack("Hibernate").libraries("spring-boot-starter-data-jpa").beans(JpaAccounts.class),
+
+			new Stack("Hibernate, lazy connections, JDBC store").locksInDatabase()
+				.libraries("spring-boot-starter-data-jpa")
+				.beans(JpaAccounts.class)
+				.properties("spring.datasource.connection-fetch=lazy"),
 
 			new Stack("Hibernate, HikariCP without auto-commit").libraries("spring-boot-starter-data-jpa")
 				.beans(JpaAccounts.class)

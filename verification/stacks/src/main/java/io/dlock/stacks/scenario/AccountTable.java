@@ -62,6 +62,12 @@ final class AccountTable implements AutoCloseable {
 		return balances;
 	}
 
+	/** Makes a lock of the JDBC store expire. */
+	void expireLock(String key) throws SQLException {
+		execute(this.shards.getFirst(),
+				"UPDATE dlock_locks SET expires_at = '2020-01-01', version = version + 1 WHERE name = '" + key + "'");
+	}
+
 	/** Returns whether a session of the application waits for an advisory lock. */
 	boolean hasWaiter() throws SQLException {
 		try (Statement statement = this.shards.getFirst().createStatement();

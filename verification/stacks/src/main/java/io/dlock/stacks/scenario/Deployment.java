@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -62,8 +63,12 @@ final class Deployment implements AutoCloseable {
 		return this.locked;
 	}
 
-	/** Removes the lock of an account from Redis, as its expiry would. */
-	void expireLock(long account) throws IOException {
+	/** Makes the lock of an account expire in the store. */
+	void expireLock(long account, AccountTable table) throws IOException, SQLException {
+		if (this.locked && this.plan.locksInDatabase()) {
+			table.expireLock(this.plan.name() + ":" + account);
+			return;
+		}
 		try (Socket redis = new Socket(InetAddress.getLoopbackAddress(), this.plan.redisPort())) {
 			String command = "DEL dlock:{%s:%s}\r\n".formatted(this.plan.name(), account);
 			redis.getOutputStream().write(command.getBytes(StandardCharsets.UTF_8));

@@ -122,7 +122,7 @@ final class Scenarios {
 		if (!delay.started().isDone()) {
 			throw new IllegalStateException("No commit was delayed: " + this.ledger.outcome(this.table));
 		}
-		this.deployment.expireLock(delayed.target());
+		this.deployment.expireLock(delayed.target(), this.table);
 
 		// The commit arrives when the next holder has read too early, or waits for it.
 		CountDownLatch read = new CountDownLatch(1);
