@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [races, model, soak, boot-release, boot-milestone]
+        stage: [valkey, database, comparison, races, model, soak, boot-release, boot-milestone]
     steps:
       - uses: actions/checkout@v5
         with:
