@@ -118,26 +118,20 @@ final class TransactionBridge {
 	}
 
 	/**
-	 * Gives the current transaction, if any, a handle that keeps the lease until it ends.
+	 * Gives the current transaction, if any, handles that keep leases until it ends.
 	 * @param definition the caller's definition, which on reentry may differ from the
-	 * lease's
+	 * leases'
 	 */
-	void bind(HeldLease lease, LeaseDefinition definition) {
-		if (!definition.options().untilCommit() || !this.binding.canBind(lease)) {
+	void bind(List<HeldLease> leases, LeaseDefinition definition) {
+		if (!definition.options().untilCommit()) {
 			return;
 		}
-		LeaseHandle handle = LeaseHandle.share(lease);
-		if (handle != null) {
-			try {
-				this.binding.bind(lease, handle.ownedByCurrentThread());
-			}
-			catch (RuntimeException | Error ex) {
-				handle.discard(); // close() would try to bind the lease again.
-				if (ex instanceof RuntimeException rejection) {
-					this.binding.failCommit(rejection);
-				}
-				throw ex;
-			}
+		try {
+			this.binding.bind(leases, (lease) -> (LeaseHandle.share(lease) instanceof LeaseHandle handle)
+					? handle.ownedByCurrentThread() : null);
+		}
+		catch (RuntimeException ex) {
+			throw failCommit(definition, ex);
 		}
 	}
 

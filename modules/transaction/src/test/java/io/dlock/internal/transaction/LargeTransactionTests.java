@@ -71,7 +71,7 @@ class LargeTransactionTests {
 				lockAndUnlock("item:" + i);
 			}
 			TransactionalLease observed = spy(this.binding.boundLeases("item:19").get(0));
-			this.binding.bind(observed, mock(Lease.class));
+			this.binding.bind(List.of(observed), (_) -> mock(Lease.class));
 			clearInvocations(observed);
 			inTransaction(propagation, () -> lockAndUnlock("work"));
 			then(observed).shouldHaveNoInteractions();
@@ -84,7 +84,7 @@ class LargeTransactionTests {
 			inTransaction(Propagation.REQUIRED, () -> {
 				lockAndUnlock("item");
 				TransactionalLease observed = spy(this.binding.boundLeases("item").get(0));
-				this.binding.bind(observed, mock(Lease.class));
+				this.binding.bind(List.of(observed), (_) -> mock(Lease.class));
 				unrelated.reportStaleToken(unrelated.fencingToken() + 1);
 				inTransaction(Propagation.NESTED, () -> lockAndUnlock("first"));
 				inTransaction(Propagation.NESTED, () -> lockAndUnlock("second"));
@@ -102,7 +102,7 @@ class LargeTransactionTests {
 		assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> inTransaction(Propagation.REQUIRED, () -> {
 			lockAndUnlock("item");
 			TransactionalLease observed = spy(this.binding.boundLeases("item").get(0));
-			this.binding.bind(observed, mock(Lease.class));
+			this.binding.bind(List.of(observed), (_) -> mock(Lease.class));
 			lock.lock();
 			if (owner.equals("transaction")) {
 				lock.unlock();

@@ -8,6 +8,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
+import io.dlock.LeaseDescription;
 import io.dlock.LeaseGroup;
 import io.dlock.LockLostException;
 import io.dlock.LockOptions;
@@ -16,6 +17,7 @@ import io.dlock.StaleLockException;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.Operator;
+import io.dlock.internal.core.TransactionalLease;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.testing.ThreadPerTask;
 import org.awaitility.Awaitility;
@@ -85,7 +87,7 @@ class LostLockTests {
 	}
 
 	@Test
-	void groupThatLosesLockWhileWaitingFailsBeforeItsWork() {
+	void groupThatLosesLockWhileWaitingAcquiresItAgain() {
 		Lease last = this.locks.obtain("z").acquireAsync().join();
 		CompletableFuture<Void> loss = CompletableFuture.runAsync(() -> {
 			await().until(() -> this.locks.describe(10).awaited().stream().anyMatch((lock) -> lock.key().equals("z")));
@@ -93,16 +95,28 @@ class LostLockTests {
 			last.close();
 		}, ThreadPerTask.EXECUTOR);
 		AtomicBoolean ran = new AtomicBoolean();
-		assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> inTransaction(Propagation.REQUIRED, () -> {
+		inTransaction(Propagation.REQUIRED, () -> {
 			try (LeaseGroup group = this.locks.acquireAll(Duration.ofHours(1), "work", "z")) {
-				ran.set(true);
+				ran.set(group.isValid());
 			}
 			catch (InterruptedException ex) {
 				throw new IllegalStateException(ex);
 			}
-		}));
+		});
 		loss.join();
-		assertThat(ran).isFalse();
+		assertThat(ran).isTrue();
+	}
+
+	@Test
+	void groupThatTimesOutKeepsOnlyWhatTransactionAlreadyHad() {
+		try (Lease _ = this.locks.obtain("z").acquireAsync().join()) {
+			inTransaction(Propagation.REQUIRED, () -> {
+				this.locks.obtain("b").run(CurrentLock::assertHeld);
+				assertThatExceptionOfType(LockTimeoutException.class)
+					.isThrownBy(() -> this.locks.acquireAll(Duration.ofMillis(50), "a", "b", "c", "z"));
+				assertThat(this.locks.leases()).extracting(LeaseDescription::key).containsExactlyInAnyOrder("b", "z");
+			});
+		}
 	}
 
 	@Test
@@ -234,7 +248,8 @@ class LostLockTests {
 		DataAccessResourceFailureException connectionFailure = new DataAccessResourceFailureException(
 				"Connection reset");
 		SpringTransactionBinding failing = spy(TestBindings.create(List::of, Duration.ofSeconds(1)));
-		willThrow(connectionFailure).given(failing).bind(argThat((lease) -> lease.key().equals("b")), any());
+		willThrow(connectionFailure).given(failing)
+			.bind(argThat((List<TransactionalLease> leases) -> leases.getFirst().key().equals("b")), any());
 		JdbcTransactionManager manager = new JdbcTransactionManager(this.jdbc.getDataSource());
 		manager.addListener(failing);
 		try (InMemoryLocks separateLocks = new InMemoryLocks()) {
