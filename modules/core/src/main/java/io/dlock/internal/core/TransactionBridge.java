@@ -127,8 +127,10 @@ final class TransactionBridge {
 			return;
 		}
 		try {
-			this.binding.bind(leases, (lease) -> (LeaseHandle.share(lease) instanceof LeaseHandle handle)
-					? handle.ownedByCurrentThread() : null);
+			this.binding.bind(leases, (lease) -> {
+				LeaseHandle handle = LeaseHandle.share(lease);
+				return (handle != null) ? handle.ownedByCurrentThread() : null;
+			});
 		}
 		catch (RuntimeException ex) {
 			throw failCommit(definition, ex);
