@@ -8,18 +8,21 @@ import java.util.concurrent.TimeUnit;
 
 import io.lettuce.core.resource.Transports;
 import io.netty.channel.socket.SocketChannel;
+import io.netty.handler.codec.dns.DnsResponseCode;
+import io.netty.resolver.AddressResolver;
 import io.netty.resolver.dns.DnsAddressResolverGroup;
-import io.netty.resolver.dns.DnsNameResolver;
+import io.netty.resolver.dns.DnsErrorCauseException;
 import io.netty.resolver.dns.DnsNameResolverBuilder;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.Future;
 import io.netty.util.concurrent.Promise;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Replaces Lettuce's DNS resolver, which caches an address for as long as its record
  * allows. A lookup mostly follows the loss of a server, which may return at another
- * address, so this group asks again. If the answer is late, the connection tries the
- * previous address meanwhile. This class is thread-safe.
+ * address, so this group asks again. If the answer is late or the DNS server fails, the
+ * connection tries the previous address meanwhile. This class is thread-safe.
  */
 public final class FreshResolverGroup extends SingleAddressResolverGroup {
 
@@ -30,7 +33,7 @@ public final class FreshResolverGroup extends SingleAddressResolverGroup {
 
 	private final DnsAddressResolverGroup dns;
 
-	private final Map<String, InetAddress> previousAddresses = new ConcurrentHashMap<>();
+	private final Map<String, InetSocketAddress> previousAddresses = new ConcurrentHashMap<>();
 
 	public FreshResolverGroup() {
 		this(new DnsNameResolverBuilder());
@@ -45,23 +48,37 @@ public final class FreshResolverGroup extends SingleAddressResolverGroup {
 	@Override
 	@SuppressWarnings("FutureReturnValueIgnored") // Every outcome completes the result.
 	void lookUp(String host, EventExecutor eventLoop, Promise<InetAddress> result) {
-		InetAddress previous = this.previousAddresses.get(host);
-		Future<InetSocketAddress> lookup = this.dns.getResolver(eventLoop)
-			.resolve(InetSocketAddress.createUnresolved(host, 0));
+		InetSocketAddress previous = this.previousAddresses.get(host);
+		AddressResolver<InetSocketAddress> resolver = this.dns.getResolver(eventLoop);
+		Future<InetSocketAddress> lookup = resolver.resolve(InetSocketAddress.createUnresolved(host, 0));
 		lookup.addListener((_) -> {
 			if (lookup.isSuccess()) {
-				this.previousAddresses.put(host, lookup.getNow().getAddress());
+				this.previousAddresses.put(host, lookup.getNow());
 				result.trySuccess(lookup.getNow().getAddress());
 			}
-			else if (previous == null || !DnsNameResolver.isTransportOrTimeoutError(lookup.cause())) {
-				// The address of a deleted name may soon belong to another server.
-				this.previousAddresses.remove(host);
+			else if (previous == null) {
 				result.tryFailure(lookup.cause());
+			}
+			else if (isUnknownName(lookup.cause())) {
+				// The failure may concern another search domain, so check the full name.
+				String fullName = previous.getHostString().replaceFirst("\\.?$", ".");
+				resolver.resolve(InetSocketAddress.createUnresolved(fullName, 0)).addListener((check) -> {
+					// The address of a deleted name may soon belong to another server.
+					if (isUnknownName(check.cause())) {
+						this.previousAddresses.remove(host, previous);
+						result.tryFailure(lookup.cause());
+					}
+				});
 			}
 		});
 		if (previous != null && !result.isDone()) {
-			eventLoop.schedule(() -> result.trySuccess(previous), PATIENCE_MILLIS, TimeUnit.MILLISECONDS);
+			eventLoop.schedule(() -> result.trySuccess(previous.getAddress()), PATIENCE_MILLIS, TimeUnit.MILLISECONDS);
 		}
+	}
+
+	private static boolean isUnknownName(@Nullable Throwable failure) {
+		return failure != null && failure.getCause() instanceof DnsErrorCauseException error
+				&& DnsResponseCode.NXDOMAIN.equals(error.getCode());
 	}
 
 }

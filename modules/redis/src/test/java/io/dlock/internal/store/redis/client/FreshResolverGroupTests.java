@@ -7,6 +7,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 
@@ -20,6 +21,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
@@ -31,9 +34,9 @@ import static org.awaitility.Awaitility.await;
 @Tag("oldest")
 class FreshResolverGroupTests {
 
-	private static final int DELETED = 0;
+	private static final int SILENT = 0;
 
-	private static final int SILENT = -1;
+	private static final int DELETED = -3;
 
 	private final EventLoopGroup eventLoops = new DefaultEventLoopGroupProvider(1)
 		.allocate(Transports.eventLoopGroupClass());
@@ -42,7 +45,7 @@ class FreshResolverGroupTests {
 
 	private FreshResolverGroup resolvers;
 
-	/** The last byte of the address with which the server responds. */
+	/** The last byte of the address, or else the negated error code of the response. */
 	private volatile int answer = 1;
 
 	@BeforeEach
@@ -53,7 +56,8 @@ class FreshResolverGroupTests {
 			.nameServerProvider(new SingletonDnsServerAddressStreamProvider(
 					(InetSocketAddress) this.server.getLocalSocketAddress()))
 			.resolvedAddressTypes(ResolvedAddressTypes.IPV4_ONLY)
-			.searchDomains(List.of())
+			.searchDomains(List.of("first.test", "last.test"))
+			.ndots(5)
 			.queryTimeoutMillis(1000));
 		assertThat(resolve()).isEqualTo("127.0.0.1");
 	}
@@ -74,6 +78,16 @@ class FreshResolverGroupTests {
 	void previousAddressIsUsedWhileServerIsSilent() {
 		this.answer = SILENT;
 		await().during(Duration.ofSeconds(3)).until(this::resolve, "127.0.0.1"::equals);
+	}
+
+	/** The codes are SERVFAIL and REFUSED. The other search domains yield NXDOMAIN. */
+	@ParameterizedTest
+	@ValueSource(ints = { 2, 5 })
+	void previousAddressIsUsedWhileServerFails(int code) {
+		this.answer = -code;
+		await().during(Duration.ofMillis(1500))
+			.atMost(Duration.ofSeconds(30))
+			.until(this::resolve, "127.0.0.1"::equals);
 	}
 
 	@Test
@@ -100,7 +114,7 @@ class FreshResolverGroupTests {
 				this.server.receive(packet);
 				int last = this.answer;
 				if (last != SILENT) {
-					packet.setLength(toResponse(ByteBuffer.wrap(packet.getData()), last));
+					packet.setLength(toResponse(packet.getData(), last));
 					this.server.send(packet);
 				}
 			}
@@ -111,11 +125,13 @@ class FreshResolverGroupTests {
 	}
 
 	/** Turns the query into a response, as in RFC 1035, and returns its length. */
-	private static int toResponse(ByteBuffer message, int last) {
-		int endOfQuestion = 12 + "redis.test".length() + 2 + 4;
-		message.putShort(2, (short) ((last == DELETED) ? 0x8183 : 0x8180));
-		message.putShort(6, (short) ((last == DELETED) ? 0 : 1)).putShort(10, (short) 0).position(endOfQuestion);
-		if (last != DELETED) {
+	private static int toResponse(byte[] query, int answer) {
+		ByteBuffer message = ByteBuffer.wrap(query);
+		String name = new String(query, 12, 64, StandardCharsets.ISO_8859_1).split("\0", 2)[0];
+		int last = name.contains("first") ? answer : DELETED;
+		message.putShort(2, (short) (0x8180 | Math.max(0, -last)));
+		message.putShort(6, (short) ((last < 0) ? 0 : 1)).putShort(10, (short) 0).position(12 + name.length() + 1 + 4);
+		if (last > 0) {
 			message.putShort((short) 0xC00C).putShort((short) 1).putShort((short) 1).putInt(3600);
 			message.putShort((short) 4).putInt(0x7F000000 + last);
 		}
