@@ -106,7 +106,8 @@ public interface LockRegistry {
 	 *     accounts.run(() -&gt; transfer(from, to, amount));
 	 * }
 	 * </pre>
-	 * @param timeout the maximum total time to wait; zero or less to not wait
+	 * @param timeout the maximum total time to wait, after which free locks are still
+	 * acquired for two seconds; zero or less to not wait for a holder
 	 * @param keys the keys of the locks; duplicates are ignored
 	 * @return the leases, which the caller must close
 	 * @throws InterruptedException if the thread is interrupted before or while waiting
@@ -115,7 +116,7 @@ public interface LockRegistry {
 	 * of one of the keys
 	 * @throws LockTimeoutException if the timeout elapses
 	 * @throws LockLostException if the current thread owns one of the locks and has lost
-	 * it, or if its transaction loses one while waiting for another
+	 * it
 	 * @throws LockStoreUnavailableException if the store is unavailable
 	 * @throws LockRegistryClosedException if the registry is not running
 	 */

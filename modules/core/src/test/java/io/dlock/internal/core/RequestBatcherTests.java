@@ -6,11 +6,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
+import io.dlock.LockOptions;
 import io.dlock.LockStoreUnavailableException;
 import io.dlock.LockTimeoutException;
 import io.dlock.internal.core.StubLockStore.Acquire;
 import io.dlock.internal.core.StubLockStore.Release;
+import io.dlock.testing.Timing;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -160,6 +164,48 @@ class RequestBatcherTests {
 		this.fixture.time.advance(Duration.ofMillis(1100));
 		this.fixture.store.drain(Acquire.class).getFirst().granted(1);
 		assertThat(this.fixture.store.drain(Acquire.class)).hasSize(16);
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void maxHoldStartsWhenAllLocksAreHeld(boolean shared) {
+		LockOptions options = LockOptions.defaults().withMaxHold(Duration.ofMillis(500));
+		CompletableFuture<Admission> group = new LockRequest(Stream.of("a", "b")
+			.map((key) -> this.fixture.registry.obtainReadWriteLock(key, options))
+			.map((lock) -> shared ? lock.readLock() : lock.writeLock())
+			.toList(), TIMEOUT).acquireAsync(List.of());
+		List<Acquire> requests = requests("a", "b");
+		requests.get(0).granted(1);
+		this.fixture.time.advance(Duration.ofSeconds(1));
+		requests.get(1).granted(1);
+		this.fixture.time.advance(Duration.ofMillis(499));
+		assertThat(group).isCompleted();
+		assertThat(this.fixture.events).containsExactly("acquired a 1", "acquired b 1");
+		this.fixture.time.advance(Duration.ofMillis(2));
+		assertThat(this.fixture.events).contains("lost a 1 MAX_HOLD_EXCEEDED", "lost b 1 MAX_HOLD_EXCEEDED");
+	}
+
+	@Test
+	void largeGroupDoesNotQueueAheadOfOtherCallers() {
+		var _ = acquire(TIMEOUT, IntStream.range(1000, 2000).mapToObj(String::valueOf).toArray(String[]::new));
+		List<Acquire> inFlight = this.fixture.store.drain(Acquire.class);
+		this.fixture.addWaiter("other");
+		inFlight.getFirst().granted(1);
+		this.fixture.time.advance(Duration.ofMillis(1));
+		requests("other");
+	}
+
+	/** The wait timeout of a group is measured by the system's clock. */
+	@Test
+	void freeLocksAreNotRequestedAfterGracePeriod() {
+		CompletableFuture<Admission> group = acquire(Duration.ZERO, "a", "b", "c");
+		requests("a").getFirst().granted(1);
+		Timing.sleep(Duration.ofMillis(2050));
+		requests("b").getFirst().granted(1);
+		this.fixture.store.drain(Release.class).forEach(Release::confirmed);
+		assertThat(group.exceptionNow()).isInstanceOf(LockTimeoutException.class).hasMessageContaining("3 keys");
+		assertThat(this.fixture.events).contains("failed c TIMED_OUT");
+		assertThat(this.fixture.keysInUse()).isZero();
 	}
 
 	private CompletableFuture<Admission> acquire(Duration timeout, String... keys) {
