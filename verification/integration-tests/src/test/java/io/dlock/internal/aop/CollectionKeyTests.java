@@ -72,7 +72,7 @@ class CollectionKeyTests {
 			.withMessageContainingAll("#stores", "one expression per key");
 		assertThatIllegalArgumentException()
 			.isThrownBy(() -> this.checkout.reserve(IntStream.range(0, 10_001).toArray()))
-			.withMessageContainingAll("Checkout.reserve", "10001", "10000");
+			.withMessageContainingAll("Checkout.reserve", "too many keys", "10000");
 		assertThatIllegalArgumentException().isThrownBy(() -> this.checkout.pay(List.of(1)))
 			.withMessageContaining("Only @WithLock");
 		assertThat(this.context.log()).isEmpty();
