@@ -38,7 +38,8 @@ class LockAnnotationAotProcessor implements BeanRegistrationAotProcessor {
 		// A native image has no class files. An abstract type may hide an override.
 		if (bean.getBeanFactory().containsBean("dlockAttributeSource") && (!Modifier.isAbstract(type.getModifiers())
 				|| bean.getBeanClass().getName().endsWith("RepositoryFactoryBean"))) {
-			SelfInvocationValidator.validate(ClassUtils.getUserClass(type));
+			SelfInvocationValidator.validate(ClassUtils.getUserClass(type), bean.getMergedBeanDefinition(),
+					bean.getBeanFactory());
 		}
 		return (generation, code) -> BeanIntrospector.findMethods(type, (method) -> !attributes(method).isEmpty())
 			.forEach((method) -> register(generation.getRuntimeHints().reflection(), bean.getBeanFactory(), type,

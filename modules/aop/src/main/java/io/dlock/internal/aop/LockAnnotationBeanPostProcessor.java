@@ -61,7 +61,7 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 	/**
 	 * Avoids reading the class of each instance of a prototype or request-scoped bean.
 	 */
-	private final Set<Class<?>> typesWithoutSelfInvocation = ConcurrentHashMap.newKeySet();
+	private final Set<Class<?>> checkedTypes = ConcurrentHashMap.newKeySet();
 
 	/**
 	 * Creates the post-processor. The registries are not looked up before the first call.
@@ -105,7 +105,7 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 			for (LockAttributeSource source : List.of(this.lockSource, this.permitSource)) {
 				new IgnoredAnnotationValidator(source).validateCallbacks(beanClass, findDefinition(beanName));
 			}
-			rejectSelfInvocation(beanClass);
+			checkSelfInvocation(beanClass, beanName);
 		}
 		return bean;
 	}
@@ -192,15 +192,15 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 		if (hasLockAdvisor(proxy)) {
 			// The default methods of a proxy that was advised in place call that proxy.
 			((proxy != bean) ? BeanIntrospector.findTypes(bean) : List.of(targetClass))
-				.forEach(this::rejectSelfInvocation);
+				.forEach((type) -> checkSelfInvocation(ClassUtils.getUserClass(type), beanName));
 		}
 		return proxy;
 	}
 
-	private void rejectSelfInvocation(Class<?> type) {
-		if (!this.typesWithoutSelfInvocation.contains(type)) {
-			SelfInvocationValidator.validate(ClassUtils.getUserClass(type));
-			this.typesWithoutSelfInvocation.add(type);
+	private void checkSelfInvocation(Class<?> type, String beanName) {
+		if (!this.checkedTypes.contains(type)) {
+			SelfInvocationValidator.validate(type, findDefinition(beanName), this.lockSource.beanFactory());
+			this.checkedTypes.add(type);
 		}
 	}
 

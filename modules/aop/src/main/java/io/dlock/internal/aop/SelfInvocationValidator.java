@@ -7,6 +7,7 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -15,11 +16,18 @@ import java.util.stream.Stream;
 import io.dlock.annotation.WithLock;
 import io.dlock.internal.aop.SelfCallGraph.Body;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 import org.springframework.asm.Type;
+import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
+import org.springframework.core.env.Environment;
+import org.springframework.util.Assert;
+import org.springframework.util.ReflectionUtils;
 import org.springframework.util.StringUtils;
 
 /**
@@ -29,6 +37,14 @@ import org.springframework.util.StringUtils;
  */
 final class SelfInvocationValidator {
 
+	private static final String MESSAGE = """
+			%s calls annotated methods on 'this', or passes 'this' to code that can, which bypasses the annotations:
+			- %s
+			Move each annotated method to another bean, or %s. If a caller needs no lock, let both methods call a \
+			private one. If the calls are correct, set dlock.self-invocation=log""";
+
+	private static final Logger logger = LoggerFactory.getLogger(SelfInvocationValidator.class);
+
 	private final Class<?> beanClass;
 
 	private final SelfCallGraph graph;
@@ -37,7 +53,13 @@ final class SelfInvocationValidator {
 	private final Map<String, Method> annotated = new HashMap<>();
 
 	/** What each method reaches on {@code this}, up to the annotated methods. */
-	private final Map<Body, Set<Body>> reachable = new LinkedHashMap<>();
+	private final Map<Body, Map<Body, Set<String>>> reachable = new LinkedHashMap<>();
+
+	/** The descriptions of the calls that bypass an annotation. */
+	private final Set<String> bypasses = new LinkedHashSet<>();
+
+	/** The names of the methods from which those calls are reached. */
+	private final Set<String> callers = new LinkedHashSet<>();
 
 	private SelfInvocationValidator(Class<?> beanClass, List<Method> methods) {
 		this.beanClass = beanClass;
@@ -49,13 +71,23 @@ final class SelfInvocationValidator {
 					(callee) -> findAnnotated(callee) == null || callee.signature().equals(method.signature()))));
 	}
 
-	/** Validates a class or, for the default methods of a proxy, an interface. */
-	static void validate(Class<?> beanClass) {
-		List<Method> methods = findAnnotatedMethods(beanClass);
-		if (!methods.isEmpty()) {
-			SelfInvocationValidator validator = new SelfInvocationValidator(beanClass, methods);
-			validator.reachable
-				.forEach((caller, callees) -> callees.forEach((callee) -> validator.check(caller, callee)));
+	/**
+	 * Validates a class or, for the default methods of a proxy, an interface.
+	 * @param definition the bean's definition, or {@code null} if it has none
+	 */
+	static void validate(Class<?> beanClass, @Nullable AbstractBeanDefinition definition, BeanFactory beans) {
+		String problem = null;
+		try {
+			List<Method> methods = findAnnotatedMethods(beanClass);
+			problem = methods.isEmpty() ? null : new SelfInvocationValidator(beanClass, methods).check(definition);
+		}
+		catch (RuntimeException | LinkageError ex) { // Class files are parsed lazily.
+			logger.warn("Failed to check {} for self-invocation: {}", beanClass.getName(), ex.toString());
+		}
+		if (problem != null) {
+			String policy = beans.getBean("environment", Environment.class).getProperty("dlock.self-invocation", "");
+			Assert.state(policy.strip().equalsIgnoreCase("log"), problem);
+			logger.warn(problem);
 		}
 	}
 
@@ -71,30 +103,39 @@ final class SelfInvocationValidator {
 	}
 
 	/** An annotation that no proxy applies has no caller that could wait. */
-	static boolean isIntercepted(MergedAnnotation<?> annotation) {
-		return annotation.getValue("waitTimeout").isPresent();
+	static List<MergedAnnotation<Annotation>> interceptedAnnotations(Method method) {
+		return annotations(method).stream().filter((found) -> found.getValue("waitTimeout").isPresent()).toList();
 	}
 
 	private @Nullable Method findAnnotated(Body method) {
-		return (method.beanSlot() == 0 && !method.is(AccessFlag.PRIVATE)) ? this.annotated.get(method.signature())
-				: null;
+		return (method.beanSlot() == 0 && !method.is(AccessFlag.PRIVATE) && !method.is(AccessFlag.STATIC))
+				? this.annotated.get(method.signature()) : null;
 	}
 
-	private void check(Body caller, Body callee) {
+	/** Returns a message that lists the calls, or {@code null} if there is none. */
+	private @Nullable String check(@Nullable AbstractBeanDefinition definition) {
+		this.reachable.forEach((caller, callees) -> callees.forEach((callee, sites) -> check(caller, callee, sites)));
+		// A bean cannot obtain its own proxy while it is being created or destroyed.
+		boolean inCallback = Stream.of(ReflectionUtils.getAllDeclaredMethods(this.beanClass))
+			.anyMatch((method) -> this.callers.contains(method.getName())
+					&& IgnoredAnnotationValidator.isCallback(method, this.beanClass, definition));
+		String remedy = inCallback ? "acquire its key with LockRegistry"
+				: "inject the bean into itself with @Lazy and use that reference instead of 'this'";
+		return this.bypasses.isEmpty() ? null
+				: MESSAGE.formatted(this.beanClass.getName(), String.join("\n- ", this.bypasses), remedy);
+	}
+
+	private void check(Body caller, Body callee, Set<String> sites) {
 		Method method = findAnnotated(callee);
 		if (method == null || !runsOnTarget(caller)
 				|| (isOfLibrary(caller) && Modifier.isPublic(method.getModifiers()))) {
 			return; // The application may never use a library's convenience method.
 		}
-		for (MergedAnnotation<Annotation> annotation : annotations(method)) {
-			if (isIntercepted(annotation) && !keys(annotation, method).allMatch((key) -> mayHold(caller, key))) {
-				throw new InvalidLockAnnotationException(annotation.getType(), method,
-						"""
-								%s.%s calls this method on 'this', which bypasses the annotation. Move the method to another \
-								bean, or inject the bean into itself with @Lazy and call that reference. Alternatively, give the \
-								caller an annotation with the same key. If the caller needs no lock, let both methods call a private \
-								one"""
-							.formatted(caller.type().getName(), caller.model().methodName()));
+		for (MergedAnnotation<Annotation> annotation : interceptedAnnotations(method)) {
+			if (!keys(annotation, method).allMatch((key) -> mayHold(caller, key))) {
+				String bypassed = LockAttribute.describe(annotation.getType(), method);
+				sites.forEach((site) -> this.bypasses.add(site + " calls " + bypassed));
+				this.callers.add(caller.model().methodName().stringValue());
 			}
 		}
 	}
@@ -123,15 +164,15 @@ final class SelfInvocationValidator {
 	private boolean mayHold(Body method, String key) {
 		return this.reachable.entrySet()
 			.stream()
-			.filter((entry) -> entry.getValue().contains(method))
+			.filter((entry) -> entry.getValue().containsKey(method))
 			.anyMatch((entry) -> {
 				Method outer = findAnnotated(entry.getKey());
 				Stream<String> held = (outer != null) ? annotations(outer).stream().flatMap((own) -> keys(own, outer))
 						: Stream.empty();
-				return held.anyMatch((other) -> mayBeEqual(key, other)) || entry.getValue()
+				return held.anyMatch((other) -> mayBeEqual(key, other)) || this.graph.usesLockingApi(entry.getValue()
+					.keySet()
 					.stream()
-					.filter((body) -> body.equals(entry.getKey()) || findAnnotated(body) == null)
-					.anyMatch(this.graph::usesLockingApi);
+					.filter((body) -> body.equals(entry.getKey()) || findAnnotated(body) == null));
 			});
 	}
 

@@ -1,8 +1,16 @@
 package io.dlock.internal.aop;
 
+import java.io.ByteArrayInputStream;
+import java.io.InputStream;
+import java.lang.classfile.ClassFile;
+import java.lang.constant.ClassDesc;
+import java.lang.constant.ConstantDescs;
+import java.lang.constant.MethodTypeDesc;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
@@ -16,6 +24,7 @@ import jakarta.annotation.PostConstruct;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -25,9 +34,12 @@ import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.core.Ordered;
+import org.springframework.core.OverridingClassLoader;
 import org.springframework.data.projection.DefaultMethodInvokingMethodInterceptor;
 import org.springframework.web.servlet.ModelAndView;
 import org.springframework.web.servlet.mvc.AbstractController;
@@ -48,27 +60,87 @@ class SelfInvocationTests {
 	@ValueSource(classes = { Direct.class, ComplexArguments.class, InLambda.class, MethodReference.class,
 			AnonymousClass.class, Template.class, LibraryTemplate.class, SuperCall.class, StaticHelper.class,
 			ForgottenSelf.class, OtherKey.class, DefaultKeys.class, JobCallsLock.class, CallsJob.class,
-			CallsPermit.class, PrivateCallback.class })
+			CallsPermit.class, PrivateCallback.class, JobAssertsHeld.class, JobReadsToken.class, NamedInnerClass.class,
+			InnerClassInField.class, PassesInterface.class, PassesClass.class, PassesRunnable.class })
 	void callOnThisFailsStartup(Class<?> type) {
 		this.runner.withBean(type)
 			.run((context) -> assertThat(context).getFailure()
 				.rootCause()
-				.isInstanceOf(InvalidLockAnnotationException.class)
+				.isInstanceOf(IllegalStateException.class)
 				.hasMessageContaining("on 'this'"));
 	}
 
 	@Test
-	void failureNamesBothMethodsAndRemedies() {
-		this.runner.withBean(InLambda.class)
+	void failureListsEveryCallWithItsLineAndRemedy() {
+		this.runner.withBean(SeveralCalls.class)
 			.run((context) -> assertThat(context).getFailure()
 				.rootCause()
-				.hasMessageContainingAll("@WithLock", "Locked.pay", "InLambda.call", "another bean", "@Lazy"));
+				.hasMessageContainingAll("another bean", "LockRegistry", "dlock.self-invocation=log")
+				.hasMessageNotContaining("@Lazy")
+				.satisfies((ex) -> assertThat(ex.getMessage().lines().filter((line) -> line.startsWith("- ")))
+					.map((line) -> line.replaceAll("[\\w.]+\\$", "").replaceAll("\\d+", "N"))
+					.containsExactlyInAnyOrder("- SeveralCalls.prepare (line N) calls @WithLock method Locked.pay",
+							"- SeveralCalls.call (line N) calls @WithLock method Locked.pay",
+							"- SeveralCalls.call (line N) calls @WithLock method Locked.pay",
+							"- SeveralCalls.call (line N) calls @WithLock method SeveralCalls.refund")));
+	}
+
+	@Test
+	void callThroughBridgeMethodIsListedWhereItIsWritten() {
+		this.runner.withBean(Template.class)
+			.run((context) -> assertThat(context).getFailure()
+				.rootCause()
+				.hasMessageContainingAll("Base.call (line", "@Lazy"));
+	}
+
+	@Test
+	@ExtendWith(OutputCaptureExtension.class)
+	void callCanBeLoggedInstead(CapturedOutput output) {
+		this.runner.withPropertyValues("dlock.self-invocation=log").withBean(Direct.class).run((context) -> {
+			assertThat(context).hasNotFailed();
+			assertThat(output).containsOnlyOnce("Direct.call (line");
+		});
+	}
+
+	/** The file is accepted at first, and fails when its code is read. */
+	@Test
+	void classWithCorruptFileStarts() throws Exception {
+		byte[] corrupt = ClassFile.of()
+			.build(ClassDesc.of("Corrupt"),
+					(type) -> type.withMethodBody("call", ConstantDescs.MTD_void, 0,
+							(code) -> code.aload(0)
+								.invokevirtual(ConstantDescs.CD_Object, "pay", MethodTypeDesc.ofDescriptor("()Z"))
+								.return_()));
+		corrupt[new String(corrupt, StandardCharsets.ISO_8859_1).indexOf("()Z")] = '?';
+		ClassLoader loader = new OverridingClassLoader(getClass().getClassLoader()) {
+
+			@Override
+			protected boolean isEligibleForOverriding(String name) {
+				return name.startsWith(SelfInvocationTests.class.getName());
+			}
+
+			@Override
+			public InputStream getResourceAsStream(String name) {
+				return name.endsWith("$Direct.class") ? new ByteArrayInputStream(corrupt)
+						: super.getResourceAsStream(name);
+			}
+
+		};
+		this.runner.withClassLoader(loader)
+			.withBean(loader.loadClass(Direct.class.getName()))
+			.run((context) -> assertThat(context).hasNotFailed());
+	}
+
+	@Test
+	void lambdaStartsAndHoldsLock() {
+		this.runner.withBean(Payment.class, () -> SelfInvocationTests::isHeld)
+			.run((context) -> assertThat(context.getBean(Payment.class).pay()).isTrue());
 	}
 
 	@ParameterizedTest
 	@ValueSource(classes = { SelfInjection.class, SelfAsSupertype.class, SelfOrThis.class, Provider.class,
 			SameKey.class, SimilarKey.class, JobWithSameKey.class, Programmatic.class, LockingCallback.class,
-			Overridden.class, Functional.class, CallsSuper.class, LazyPostProcessor.class })
+			Overridden.class, Functional.class, CallsSuper.class, LazyPostProcessor.class, PassesThisHarmlessly.class })
 	void correctBeanStartsAndHoldsLock(Class<? extends Callable<?>> type) {
 		this.runner.withBean(type).run((context) -> assertThat(context.getBean(type).call()).isEqualTo(true));
 	}
@@ -146,7 +218,149 @@ class SelfInvocationTests {
 
 	}
 
+	interface Payment {
+
+		@WithLock("account:1")
+		boolean pay();
+
+	}
+
+	interface Refund extends Payment {
+
+	}
+
+	interface Flow {
+
+		void reserve(long id, Refund refund);
+
+	}
+
+	static class Cashier {
+
+		boolean collect(Locked locked) {
+			return Optional.<Boolean>empty().orElseGet(() -> !locked.pay());
+		}
+
+		String describe(Locked locked) {
+			return locked.toString();
+		}
+
+	}
+
 	// Faulty beans
+
+	static class JobAssertsHeld extends Locked {
+
+		@SingletonJob
+		void call() {
+			CurrentLock.assertHeld();
+			pay();
+		}
+
+	}
+
+	static class JobReadsToken extends Locked {
+
+		@SingletonJob
+		void call() {
+			if (CurrentLock.lease().fencingToken() > 0) {
+				pay();
+			}
+		}
+
+	}
+
+	static class NamedInnerClass extends Locked {
+
+		Runnable call() {
+			return new Task();
+		}
+
+		class Task implements Runnable {
+
+			@Override
+			public void run() {
+				pay();
+			}
+
+		}
+
+	}
+
+	static class InnerClassInField extends Locked {
+
+		private final Task task = new Task();
+
+		void call() {
+			this.task.run();
+		}
+
+		class Task {
+
+			void run() {
+				pay();
+			}
+
+		}
+
+	}
+
+	static class PassesInterface implements Refund {
+
+		void call(Flow flow) {
+			flow.reserve(1, this);
+		}
+
+		@Override
+		public boolean pay() {
+			return isHeld();
+		}
+
+	}
+
+	static class PassesClass extends Locked {
+
+		void call(Cashier cashier) {
+			cashier.collect(this);
+		}
+
+	}
+
+	static class PassesRunnable implements Runnable {
+
+		void call(Executor executor) {
+			executor.execute(this);
+		}
+
+		@Override
+		@WithLock("account")
+		public void run() {
+		}
+
+	}
+
+	static class SeveralCalls extends Locked {
+
+		@PostConstruct
+		void initialize() {
+			prepare();
+		}
+
+		void prepare() {
+			pay();
+		}
+
+		void call(Cashier cashier) {
+			pay();
+			cashier.collect(this);
+			refund();
+		}
+
+		@WithLock("refund")
+		void refund() {
+		}
+
+	}
 
 	static class Direct extends Locked {
 
@@ -334,6 +548,15 @@ class SelfInvocationTests {
 	}
 
 	// Correct beans
+
+	static class PassesThisHarmlessly extends SelfInjection {
+
+		@Override
+		public Boolean call() {
+			return !new Cashier().describe(this).isEmpty() && !new Cashier().collect(this.self);
+		}
+
+	}
 
 	static class SelfInjection extends Service {
 
