@@ -52,6 +52,17 @@ class TestLocksTests {
 	}
 
 	@Test
+	void acquiredKeysAreThoseOfThisInstanceSinceReset() throws Exception {
+		this.locks.holdElsewhere("orders");
+		assertThat(this.lock.tryAcquire()).isEmpty();
+		this.locks.registry().acquireAll(Duration.ofHours(1), "a", "b").close();
+		this.locks.registry().obtainSemaphore("permits", 2).acquire().close();
+		assertThat(this.locks.acquiredKeys()).containsOnly("a", "b", "permits");
+		this.locks.reset();
+		assertThat(this.locks.acquiredKeys()).isEmpty();
+	}
+
+	@Test
 	void holdElsewhereMakesWaitsTimeOutUntilReleased() throws Exception {
 		this.locks.holdElsewhere("orders");
 		assertThat(this.lock.tryAcquire(Duration.ofHours(1))).isEmpty();
