@@ -96,6 +96,27 @@ class TestLocksJobTests {
 		assertThat(job().overdueSince()).isNull();
 	}
 
+	@Test
+	void jobWithFixedDelayIsNotOverdueWhileItRuns() {
+		try (ConfigurableApplicationContext other = TestApplication
+			.builder(TestApplication.Application.class, Scheduling.class, DelayedReport.class)
+			.run("--dlock.store=memory")) {
+			Report delayed = other.getBean(Report.class);
+			await().until(delayed::hasStarted);
+			other.getBean(TestLocks.class).advance(Duration.ofMinutes(90));
+			JobReport job = other.getBean(JobOperations.class).describe().getFirst();
+			delayed.finish();
+			assertThat(job.executions().getFirst().state()).isEqualTo(State.RUNNING);
+			assertThat(job.getProblem()).isNull();
+		}
+	}
+
+	@Test
+	void acquiredKeysIncludeKeyOfJob() throws Exception {
+		awaitEndOfExecution();
+		assertThat(this.locks.acquiredKeys()).containsOnly("report");
+	}
+
 	private JobReport job() {
 		return this.jobs.describe().get(0);
 	}
@@ -113,6 +134,16 @@ class TestLocksJobTests {
 		@Bean
 		ThreadPoolTaskScheduler taskScheduler() {
 			return new ThreadPoolTaskScheduler();
+		}
+
+	}
+
+	static class DelayedReport extends Report {
+
+		@Override
+		@Scheduled(fixedDelayString = "1m")
+		void write() {
+			super.write();
 		}
 
 	}
