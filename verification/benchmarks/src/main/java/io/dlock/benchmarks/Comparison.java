@@ -93,9 +93,9 @@ public final class Comparison implements AutoCloseable {
 					case "handover" -> comparison.compareHandovers();
 					case "fencing" -> {
 						comparison.compareFencing(false, Map.of(), 1);
-						comparison.compareFencing(false, READ_COMMITTED, 1, 23);
+						comparison.compareFencing(false, READ_COMMITTED, 1, 5, 60);
 					}
-					case "large" -> comparison.compareFencing(false, READ_COMMITTED, MAX_KEYS);
+					case "large" -> comparison.compareFencing(false, READ_COMMITTED, 900);
 					case "carts" -> comparison.compareCarts();
 					case "jpa" -> comparison.compareFencing(true, READ_COMMITTED, 1, 23, 170);
 					case "entities" -> comparison.compareLoadedEntities(1, 50, ACCOUNTS);
@@ -222,6 +222,8 @@ public final class Comparison implements AutoCloseable {
 			withTable.put("dlock.fence.table", "dlock_fence");
 			startBuilds(jpa, withTable).forEach((build, instance) -> instances.put(", fence table" + build, instance));
 		}
+		Map<String, LockClient> peers = jpa ? Map.of() : connectPeers();
+		IntConsumer transaction = instances.values().iterator().next().transaction();
 		for (int size : sizes) {
 			Table table = new Table((jpa ? "JPA" : "JDBC") + " transaction"
 					+ (settings.isEmpty() ? "" : ", READ_COMMITTED") + ", keys: " + size, 1, Duration.ofMillis(150));
@@ -232,9 +234,20 @@ public final class Comparison implements AutoCloseable {
 					}
 				};
 				Map<String, BiConsumer<List<String>, IntConsumer>> calls = instance.calls("groupInterfaces");
-				calls.forEach((name, call) -> table.add(name + variant,
-						(thread) -> call.accept(Stream.generate(this::newKey).limit(size).toList(), work)));
+				calls.forEach((name, call) -> {
+					// A loop would take seconds, and shows nothing that 60 keys do not.
+					if (size < 200 || !name.startsWith("run()")) {
+						table.add(name + variant,
+								(_) -> call.accept(Stream.generate(this::newKey).limit(size).toList(), work));
+					}
+				});
 			});
+			peers.forEach((name, peer) -> table.add(name + ", a loop before the transaction", (_) -> {
+				List<String> keys = Stream.generate(this::newKey).limit(size).toList();
+				keys.forEach(peer::lock);
+				transaction.accept(0);
+				keys.forEach(peer::unlock);
+			}));
 			table.run(this.store, this.database, (size > 100) ? 1 : ROUNDS, (size > 100) ? 3 : ROUNDS);
 		}
 	}

@@ -120,11 +120,15 @@ class MeasuredApplication {
 			.executeWithoutResult((status) -> IntStream.range(0, keys.size()).forEach(work));
 		Map<String, BiConsumer<List<String>, IntConsumer>> calls = new LinkedHashMap<>();
 		calls.put("No lock", unlocked);
-		calls.put("acquireAll() before the transaction", unchecked((keys, work) -> {
+		BiConsumer<List<String>, Runnable> inGroup = unchecked((keys, work) -> {
 			try (LeaseGroup group = locks.acquireAll(Duration.ofMinutes(1), keys.toArray(String[]::new))) {
-				group.run(() -> unlocked.accept(keys, work));
+				group.run(work::run);
 			}
-		}));
+		});
+		calls.put("acquireAll() before the transaction",
+				(keys, work) -> inGroup.accept(keys, () -> unlocked.accept(keys, work)));
+		calls.put("acquireAll() in the transaction", (keys, work) -> transactions
+			.executeWithoutResult((_) -> inGroup.accept(keys, () -> IntStream.range(0, keys.size()).forEach(work))));
 		calls.put("run() in the transaction",
 				(keys, work) -> unlocked.accept(keys, (i) -> locks.obtain(keys.get(i)).run(() -> work.accept(i))));
 		return calls;

@@ -1,11 +1,8 @@
 package io.dlock.internal.fence;
 
-import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.ArrayList;
-import java.util.Collections;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -49,14 +46,8 @@ public final class FenceReadQueue {
 	}
 
 	private Map<String, FenceRow> select(Query query, List<String> ids) throws SQLException {
-		String sql = "SELECT token, version, id FROM %s WHERE id IN (%s)".formatted(this.fenceTable,
-				String.join(", ", Collections.nCopies(ids.size(), "?")));
-		try (Statement statement = query.execute(sql, ids); ResultSet result = statement.getResultSet()) {
-			Map<String, FenceRow> rows = new HashMap<>();
-			while (result.next()) {
-				rows.put(result.getString(3), FenceRow.from(result));
-			}
-			return rows;
+		try (Statement statement = query.execute(FenceTable.selectSql(this.fenceTable, ids.size()), ids)) {
+			return FenceRow.byId(statement.getResultSet());
 		}
 	}
 

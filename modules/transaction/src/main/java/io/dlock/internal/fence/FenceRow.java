@@ -2,6 +2,8 @@ package io.dlock.internal.fence;
 
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.util.HashMap;
+import java.util.Map;
 
 /**
  * The row of a lock in the fence table.
@@ -14,9 +16,13 @@ public record FenceRow(long token, long version) {
 	/** The state of a lock under which nothing has been committed. */
 	static final FenceRow MISSING = new FenceRow(0, 0);
 
-	/** Maps the first two columns of the current row. */
-	static FenceRow from(ResultSet row) throws SQLException {
-		return new FenceRow(row.getLong(1), row.getLong(2));
+	/** Maps the rows of a query for the token, the version and the ID. */
+	static Map<String, FenceRow> byId(ResultSet result) throws SQLException {
+		Map<String, FenceRow> rows = new HashMap<>();
+		while (result.next()) {
+			rows.put(String.valueOf(result.getString(3)), new FenceRow(result.getLong(1), result.getLong(2)));
+		}
+		return rows;
 	}
 
 }

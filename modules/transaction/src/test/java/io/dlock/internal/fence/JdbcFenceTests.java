@@ -12,6 +12,8 @@ import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.RegistrySettings;
+import io.dlock.internal.fence.Fence.Scope;
+import io.dlock.internal.fence.FenceTable.Options;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.SchemaScripts;
@@ -34,6 +36,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
  * store has lost the first grant.
  */
 class JdbcFenceTests {
+
+	private static final Options OPTIONS = new Options(false, "");
 
 	private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
@@ -147,7 +151,7 @@ class JdbcFenceTests {
 		Lease paused = acquire(this.earlier);
 		Lease next = acquire(this.later);
 		try (Connection open = begin(paused); Connection waiting = begin(next)) {
-			this.fence.check(open, paused);
+			this.fence.check(open, List.of(paused), OPTIONS);
 			for (int i = 0; i < 9; i++) {
 				Lease lease = this.later.obtain("order:" + i).acquire();
 				commit(begin(lease), lease);
@@ -170,8 +174,8 @@ class JdbcFenceTests {
 				try (Connection connection = DriverManager.getConnection(server.url(), "dlock", "")) {
 					connection.setAutoCommit(false);
 					connection.setTransactionIsolation(Connection.TRANSACTION_SERIALIZABLE);
-					this.fence.readBaseline(connection, lease);
-					this.fence.check(connection, lease);
+					this.fence.prepare(connection, List.of(lease), Scope.OUTSIDE_TRANSACTION);
+					this.fence.check(connection, List.of(lease), OPTIONS);
 					assertThat(server.queryForInt("SELECT COUNT(*) FROM pg_locks WHERE mode = 'SIReadLock'")).isZero();
 					connection.commit();
 				}
@@ -197,7 +201,7 @@ class JdbcFenceTests {
 			lease.close();
 			assertThatExceptionOfType(IllegalMonitorStateException.class).isThrownBy(() -> begin(lease));
 			assertThatExceptionOfType(IllegalMonitorStateException.class)
-				.isThrownBy(() -> this.fence.check(connection, lease));
+				.isThrownBy(() -> this.fence.check(connection, List.of(lease), OPTIONS));
 		}
 	}
 
@@ -214,17 +218,18 @@ class JdbcFenceTests {
 	private Connection begin(Lease lease) throws SQLException {
 		Connection connection = this.database.getConnection();
 		connection.setAutoCommit(false);
-		this.fence.readBaseline(connection, lease);
+		this.fence.prepare(connection, List.of(lease), Scope.OUTSIDE_TRANSACTION);
 		return connection;
 	}
 
 	private void commit(Connection connection, Lease lease) throws SQLException {
-		this.fence.check(connection, lease);
+		this.fence.check(connection, List.of(lease), OPTIONS);
 		connection.commit();
 	}
 
 	private void assertRejected(Connection connection, Lease lease) {
-		assertThatExceptionOfType(SQLException.class).isThrownBy(() -> this.fence.check(connection, lease))
+		assertThatExceptionOfType(SQLException.class)
+			.isThrownBy(() -> this.fence.check(connection, List.of(lease), OPTIONS))
 			.withMessageContaining("'account:1'")
 			.returns(JdbcFence.CONFLICT_SQL_STATE, SQLException::getSQLState);
 	}

@@ -3,9 +3,10 @@ package io.dlock.internal.fence;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.List;
 
 import io.dlock.Lease;
-import io.dlock.internal.fence.FenceTable.Outcome;
+import io.dlock.internal.fence.FenceTable.Options;
 import io.dlock.internal.sql.SchemaScript;
 import io.dlock.internal.sql.TableCreator.Table;
 import io.dlock.testing.DatabaseServer;
@@ -32,14 +33,21 @@ import static org.mockito.Mockito.verify;
 @Tag("database")
 class MariaDbFenceTests {
 
+	private static final Options OPTIONS = new Options(false, "");
+
 	@Test
 	void statementsDoNotDependOnDefaultLocale() throws SQLException {
 		try (DatabaseServer server = DatabaseServer.start("mariadb"); Connection connection = server.connect()) {
 			server.execute(SchemaScript.of(connection).createTable(Table.FENCE, "dlock_fence"));
 			Connection recorded = mock(Connection.class, delegatesTo(connection));
-			FenceTable table = new FenceTable("dlock_fence");
-			assertThat(table.advance(recorded, "account", 2, new FenceState())).isEqualTo(Outcome.ACCEPTED);
-			assertThat(table.advance(recorded, "account", 1, new FenceState())).isEqualTo(Outcome.OTHER_HOLDER);
+			Lease lease = mock();
+			given(lease.key()).willReturn("account");
+			given(lease.fencingToken()).willReturn(2L);
+			new JdbcFence("dlock_fence").check(recorded, List.of(lease), OPTIONS);
+			given(lease.fencingToken()).willReturn(1L);
+			assertThatExceptionOfType(SQLException.class)
+				.isThrownBy(() -> new JdbcFence("dlock_fence").check(recorded, List.of(lease), OPTIONS))
+				.withMessageContaining("another holder");
 			// Before 11.6.2, MariaDB ignores the comment that contains the number.
 			ArgumentCaptor<String> statements = ArgumentCaptor.captor();
 			verify(recorded, atLeastOnce()).prepareStatement(statements.capture());
@@ -65,12 +73,13 @@ class MariaDbFenceTests {
 			connection.setAutoCommit(false);
 			statement.execute("SET innodb_snapshot_isolation = ON");
 			statement.execute("START TRANSACTION WITH CONSISTENT SNAPSHOT");
-			fence.check(other, lease);
-			assertThatExceptionOfType(SQLException.class).isThrownBy(() -> fence.check(connection, lease))
+			fence.check(other, List.of(lease), OPTIONS);
+			assertThatExceptionOfType(SQLException.class)
+				.isThrownBy(() -> fence.check(connection, List.of(lease), OPTIONS))
 				.extracting(SQLException::getSQLState)
 				.isEqualTo(JdbcFence.CONFLICT_SQL_STATE);
 			connection.rollback();
-			fence.check(connection, lease);
+			fence.check(connection, List.of(lease), OPTIONS);
 		}
 	}
 
