@@ -4,9 +4,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.function.Function;
-
-import org.aopalliance.aop.Advice;
 
 import org.springframework.aop.Advisor;
 import org.springframework.aop.MethodMatcher;
@@ -41,7 +38,7 @@ final class AdviceOrder {
 
 	private final Advisor completedTransaction;
 
-	private final Function<List<Advice>, Advisor> transactionManager;
+	private final Advisor transactionManager;
 
 	/**
 	 * Creates the order for dlock's advice.
@@ -53,8 +50,7 @@ final class AdviceOrder {
 	 * uses
 	 */
 	AdviceOrder(List<LockInterceptor> outerLocks, LockInterceptor withLock, LockInterceptor withPermit,
-			Advisor reactiveTransaction, Advisor completedTransaction,
-			Function<List<Advice>, Advisor> transactionManager) {
+			Advisor reactiveTransaction, Advisor completedTransaction, Advisor transactionManager) {
 		this.outerLocks = outerLocks.stream().map(AdviceOrder::createAdvisor).toList();
 		this.withLock = createAdvisor(withLock);
 		this.withPermit = withPermit;
@@ -75,12 +71,9 @@ final class AdviceOrder {
 		Deque<Advisor> remaining = new ArrayDeque<>(existing);
 		List<Advisor> chain = new ArrayList<>();
 		chain.add(ExposeBeanNameAdvisors.createAdvisorIntroducingNamedBean(beanName));
-		List<Advice> transactions = existing.stream()
-			.filter(AdviceOrder::isTransaction)
-			.map(Advisor::getAdvice)
-			.toList();
-		if (!transactions.isEmpty()) {
-			chain.add(this.transactionManager.apply(transactions));
+		boolean transactional = existing.stream().anyMatch(AdviceOrder::isTransaction);
+		if (transactional) {
+			chain.add(this.transactionManager);
 		}
 
 		// The lock of another module's annotation surrounds all existing advice.
@@ -100,9 +93,9 @@ final class AdviceOrder {
 			while (remaining.stream().anyMatch(AdviceOrder::isCache)) {
 				Advisor next = remaining.removeFirst();
 				if (isTransaction(next) && next instanceof PointcutAdvisor transaction) {
-					MethodMatcher transactional = transaction.getPointcut().getMethodMatcher();
-					chain.add(permitFor(new ComposablePointcut(needsPermit).intersection(transactional)));
-					needsPermit.intersection(MethodMatchers.negate(transactional));
+					MethodMatcher inTransaction = transaction.getPointcut().getMethodMatcher();
+					chain.add(permitFor(new ComposablePointcut(needsPermit).intersection(inTransaction)));
+					needsPermit.intersection(MethodMatchers.negate(inTransaction));
 				}
 				chain.add(next);
 			}
@@ -110,7 +103,7 @@ final class AdviceOrder {
 		}
 
 		chain.addAll(remaining);
-		if (!transactions.isEmpty()) {
+		if (transactional) {
 			chain.add(this.completedTransaction);
 		}
 		if (hasReactiveMethods) {

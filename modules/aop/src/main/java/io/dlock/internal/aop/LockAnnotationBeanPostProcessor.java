@@ -85,16 +85,15 @@ public class LockAnnotationBeanPostProcessor extends AbstractBeanFactoryAwareAdv
 		for (LockInterceptor interceptor : interceptors) {
 			methodsWithLock = Pointcuts.union(interceptor.pointcut(), methodsWithLock);
 		}
-		Pointcut locked = methodsWithLock;
-		Pointcut lockedMethods = Pointcuts.union(locked, withPermit.pointcut());
+		Pointcut lockedMethods = Pointcuts.union(methodsWithLock, withPermit.pointcut());
 		this.advisor = new DefaultPointcutAdvisor(lockedMethods, withLock);
 		Advisor innermost = new DefaultPointcutAdvisor(
 				new ComposablePointcut(lockedMethods).intersection(ReactiveMethods.MATCHER),
 				new InnermostInterceptor(this.reactiveAdvice::obtain));
-		Advisor completedTransaction = new DefaultPointcutAdvisor(locked,
+		Advisor completedTransaction = new DefaultPointcutAdvisor(methodsWithLock,
 				new CompletedTransactionInterceptor(registry, new CompletedTransactionWarning()));
 		this.adviceOrder = new AdviceOrder(List.of(interceptors), withLock, withPermit, innermost, completedTransaction,
-				(advice) -> new DefaultPointcutAdvisor(locked, new TransactionManagerInterceptor(registry, advice)));
+				new DefaultPointcutAdvisor(methodsWithLock, new TransactionManagerInterceptor(registry)));
 	}
 
 	/** Validates the lifecycle callbacks before any of them can run without its lock. */

@@ -3,12 +3,16 @@ package io.dlock.internal.aop;
 import java.lang.reflect.Method;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 
 import io.dlock.StaleLockException;
 import org.aopalliance.aop.Advice;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.Advisor;
+import org.springframework.aop.ProxyMethodInvocation;
+import org.springframework.aop.framework.Advised;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.transaction.NoTransactionException;
 import org.springframework.transaction.TransactionDefinition;
@@ -61,12 +65,16 @@ public final class TransactionDetector {
 
 	/**
 	 * Returns the manager whose transaction a method joins, or else begins.
-	 * @param advice the transaction interceptors of the method's bean
 	 * @return null if there is no such manager, or more than one
 	 */
-	static @Nullable Object findManager(List<Advice> advice, MethodInvocation invocation) {
+	public static @Nullable Object findManager(MethodInvocation invocation) {
+		if (!(((ProxyMethodInvocation) invocation).getProxy() instanceof Advised proxy)) {
+			return null;
+		}
 		Class<?> beanClass = AopUtils.getTargetClass(Objects.requireNonNull(invocation.getThis()));
-		List<Object> managers = advice.stream()
+		List<Object> managers = Stream.of(proxy.getAdvisors())
+			.map(Advisor::getAdvice)
+			.filter(TransactionDetector::isTransactionAdvice)
 			.map((interceptor) -> Delegate.findManager(interceptor, invocation.getMethod(), beanClass))
 			.filter(Objects::nonNull)
 			.distinct()

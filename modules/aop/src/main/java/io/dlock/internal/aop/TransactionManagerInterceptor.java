@@ -1,11 +1,9 @@
 package io.dlock.internal.aop;
 
-import java.util.List;
 import java.util.function.Supplier;
 
 import io.dlock.internal.core.InternalRegistry;
 import io.dlock.internal.core.TransactionBinding;
-import org.aopalliance.aop.Advice;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -14,11 +12,8 @@ import org.jspecify.annotations.Nullable;
  * Tells the {@link TransactionBinding} which transaction manager a locked method uses, so
  * that its lock does not join the caller's transaction on another resource. It precedes
  * all of the method's locks.
- *
- * @param transactionAdvice the transaction interceptors of the bean
  */
-record TransactionManagerInterceptor(Supplier<InternalRegistry> registry,
-		List<Advice> transactionAdvice) implements MethodInterceptor {
+record TransactionManagerInterceptor(Supplier<InternalRegistry> registry) implements MethodInterceptor {
 
 	@Override
 	public @Nullable Object invoke(MethodInvocation invocation) throws Throwable {
@@ -26,7 +21,7 @@ record TransactionManagerInterceptor(Supplier<InternalRegistry> registry,
 		if (!binding.isActive()) {
 			return invocation.proceed();
 		}
-		Runnable end = binding.declareManager(TransactionDetector.findManager(this.transactionAdvice, invocation));
+		Runnable end = binding.declareManager(TransactionDetector.findManager(invocation));
 		try {
 			return invocation.proceed();
 		}

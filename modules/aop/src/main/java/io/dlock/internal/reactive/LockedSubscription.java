@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 
 import io.dlock.DistributedLock;
 import io.dlock.DistributedSemaphore;
@@ -106,14 +107,18 @@ public final class LockedSubscription<T> {
 	}
 
 	private static <T> Flux<T> of(AdmissionRequest request, Publisher<T> work, boolean stream) {
-		return acquiring(request, stream,
+		return acquiring(request, () -> null, stream,
 				(enclosing, admission, subscriberContext) -> new LockedWork<>(admission.createContext(enclosing, null),
 						work, (failure) -> admission.releaseAsync().thenApply((released) -> failure)));
 	}
 
-	/** Returns a publisher that makes the request for each subscription. */
-	public static <T> Flux<T> acquiring(AdmissionRequest request, boolean stream, LockedWork.Factory<T> factory) {
-		return Flux.create((sink) -> new LockedSubscription<>(sink, stream, factory).acquire(request));
+	/**
+	 * Returns a publisher that makes the request for each subscription.
+	 * @param manager supplies the transaction manager that the work declares, if any
+	 */
+	public static <T> Flux<T> acquiring(AdmissionRequest request, Supplier<@Nullable Object> manager, boolean stream,
+			LockedWork.Factory<T> factory) {
+		return Flux.create((sink) -> new LockedSubscription<>(sink, stream, factory).acquire(request, manager));
 	}
 
 	/**
@@ -123,20 +128,21 @@ public final class LockedSubscription<T> {
 	public static <T> Flux<T> holding(Admission admission, Executor starter, LockedWork.Factory<T> factory) {
 		return Flux.create((sink) -> {
 			LockedSubscription<T> subscription = new LockedSubscription<>(sink, false, factory);
-			starter.execute(() -> subscription.start(admission, subscription.pinEnclosing(), false));
+			starter.execute(() -> subscription.start(admission, subscription.pinEnclosing(), null));
 		});
 	}
 
-	private void acquire(AdmissionRequest request) {
+	private void acquire(AdmissionRequest request, Supplier<@Nullable Object> manager) {
+		ReactiveTransactionLeases keeper = (this.transaction != null && request.untilCommit()
+				&& this.transaction.isJoinedBy(manager.get())) ? this.transaction : null;
 		List<Lease> held = heldLeases(request.keys());
 		CompletableFuture<Admission> acquisition = request.acquireAsync(held);
 		this.cancelled.thenRun(() -> acquisition.cancel(false));
 		acquisition.whenComplete((admission, failure) -> {
 			if (failure != null) {
 				// This is a refused upgrade, unlike a cancellation, which is a subclass.
-				if (this.transaction != null && request.untilCommit()
-						&& failure.getClass() == IllegalStateException.class) {
-					this.transaction.failCommit((IllegalStateException) failure);
+				if (keeper != null && failure.getClass() == IllegalStateException.class) {
+					keeper.failCommit((IllegalStateException) failure);
 				}
 				terminate(SubscriberContext.translate(failure, held, null));
 				return;
@@ -149,7 +155,7 @@ public final class LockedSubscription<T> {
 				admission.releaseAsync();
 				return;
 			}
-			start(admission, enclosing, request.untilCommit());
+			start(admission, enclosing, keeper);
 		});
 	}
 
@@ -161,9 +167,7 @@ public final class LockedSubscription<T> {
 				leases.addAll(call.allPermits());
 			}
 		}
-		if (this.transaction != null) {
-			leases.addAll(this.transaction.leasesOf(keys));
-		}
+		leases.addAll(SubscriberContext.transactionLeases(this.sink.contextView(), keys));
 		return leases;
 	}
 
@@ -176,11 +180,11 @@ public final class LockedSubscription<T> {
 				(this.blockingCaller != null) ? this.blockingCaller.job() : null);
 	}
 
-	private void start(Admission admission, CallContext enclosing, boolean untilCommit) {
+	private void start(Admission admission, CallContext enclosing, @Nullable ReactiveTransactionLeases keeper) {
 		LockedWork<T> work;
 		try {
-			if (this.transaction != null && untilCommit) {
-				this.transaction.join(admission.leases());
+			if (keeper != null) {
+				keeper.join(admission.leases(), enclosing.allLeases());
 			}
 			work = this.factory.create(enclosing, admission, this.sink.contextView());
 		}

@@ -5,6 +5,7 @@ import java.util.Objects;
 
 import io.dlock.internal.aop.LockedInvocation;
 import io.dlock.internal.aop.ReactiveMethods;
+import io.dlock.internal.aop.TransactionDetector;
 import io.dlock.internal.core.CallContext;
 import io.micrometer.observation.Observation;
 import org.aopalliance.intercept.MethodInterceptor;
@@ -54,6 +55,11 @@ public final class ReactiveCall {
 
 	public boolean isStream() {
 		return this.adapter.isMultiValue();
+	}
+
+	/** Returns the manager that the method declares, if it is known. */
+	public @Nullable Object transactionManager() {
+		return TransactionDetector.findManager(this.invocation);
 	}
 
 	public Object toReturnValue(Flux<Object> result) {

@@ -29,8 +29,8 @@ public final class ReactorAdvice implements ReactiveAdvice {
 			if (attribute.annotationType() == WithLock.class && SubscriberContext.isInCompletedTransaction(context)) {
 				this.completedTransactionWarning.report(invocation);
 			}
-			return LockedSubscription.acquiring(interceptor.createRequest(attribute, invocation), call.isStream(),
-					factory);
+			return LockedSubscription.acquiring(interceptor.createRequest(attribute, invocation),
+					call::transactionManager, call.isStream(), factory);
 		}));
 	}
 

@@ -69,10 +69,10 @@ class LockedInvocationTests {
 
 	@Test
 	void failureToCreateReactiveInvocationReleasesLock() {
-		assertThatIllegalStateException()
-			.isThrownBy(() -> LockedSubscription.acquiring(this.request, false, (enclosing, admission, context) -> {
-				throw new IllegalStateException("Not created");
-			}).blockLast())
+		assertThatIllegalStateException().isThrownBy(
+				() -> LockedSubscription.acquiring(this.request, () -> null, false, (enclosing, admission, context) -> {
+					throw new IllegalStateException("Not created");
+				}).blockLast())
 			.withMessage("Not created");
 		assertThat(this.locks.registry().holder("work")).isEmpty();
 	}

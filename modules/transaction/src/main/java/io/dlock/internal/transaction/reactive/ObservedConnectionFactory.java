@@ -67,8 +67,8 @@ final class ObservedConnectionFactory extends DelegatingConnectionFactory implem
 			return super.create().doOnCancel(() -> R2dbcTransaction.abandonSuspended(context))
 				.doOnCancel(check::end)
 				.doOnError((_) -> check.end())
-				.map((target) -> observe(Connection.class, target,
-						new R2dbcTransaction(target, context, check, this.binding.verifier(), this.health)));
+				.map((target) -> observe(Connection.class, target, new R2dbcTransaction(getWrappedObject(), target,
+						context, check, this.binding.verifier(), this.health)));
 		});
 	}
 

@@ -24,6 +24,7 @@ import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
+import org.springframework.r2dbc.connection.R2dbcTransactionManager;
 import org.springframework.transaction.reactive.TransactionContext;
 
 /**
@@ -33,13 +34,21 @@ import org.springframework.transaction.reactive.TransactionContext;
  */
 final class R2dbcTransaction {
 
-	/** The key of the open transactions among Spring's resources, innermost last. */
+	/**
+	 * The key of the transactions that have a connection among Spring's resources,
+	 * innermost last.
+	 */
 	static final String OPEN = "io.dlock.r2dbc-transactions";
 
 	final ReactiveCommitCheck check;
 
 	/** Completes when nothing more can be committed. */
 	final CompletableFuture<Void> finished = new CompletableFuture<>();
+
+	/** Null until a lock is requested in this transaction. */
+	volatile @Nullable ReactiveTransactionLeases keeper;
+
+	private final Object factory;
 
 	private final Connection connection;
 
@@ -65,11 +74,13 @@ final class R2dbcTransaction {
 
 	/**
 	 * Creates a transaction that has not begun yet.
+	 * @param factory the application's connection factory
 	 * @param check has the leases under which it begins
 	 * @param health null if advisory locks are disabled
 	 */
-	R2dbcTransaction(Connection connection, TransactionContext context, ReactiveCommitCheck check,
+	R2dbcTransaction(Object factory, Connection connection, TransactionContext context, ReactiveCommitCheck check,
 			CommitVerifier verifier, @Nullable GateHealth health) {
+		this.factory = factory;
 		this.connection = connection;
 		this.session = unwrap(connection);
 		this.gate = new R2dbcGate(connection, this.session, health);
@@ -137,11 +148,17 @@ final class R2dbcTransaction {
 			.onErrorComplete();
 	}
 
+	boolean isJoinedBy(@Nullable Object manager) {
+		return !(manager instanceof R2dbcTransactionManager r2dbc
+				&& r2dbc.getConnectionFactory() instanceof ObservedConnectionFactory other)
+				|| this.factory.equals(other.getWrappedObject());
+	}
+
 	/**
 	 * Adds a lease that has been acquired in this transaction.
 	 * @throws IllegalStateException if the transaction's snapshot may precede the lock
 	 */
-	void join(TransactionalLease lease) {
+	void join(TransactionalLease lease, List<Lease> entered) {
 		TransactionDefinition current = this.definition;
 		if (current == null || !this.check.add(lease)) {
 			return;
@@ -149,8 +166,10 @@ final class R2dbcTransaction {
 		this.newKeys.add(lease.key());
 		if (this.hasExecuted && isMySql() && !isReadOnly(current)
 				&& current.getAttribute(TransactionDefinition.ISOLATION_LEVEL) == null
-				&& IsolationLevel.REPEATABLE_READ.equals(this.session.getTransactionIsolationLevel())) {
-			this.verifier.reportLateLock(current.getAttribute(TransactionDefinition.NAME), lease.key());
+				&& IsolationLevel.REPEATABLE_READ.equals(this.session.getTransactionIsolationLevel())
+				&& entered.stream().map(Lease::key).noneMatch(lease.key()::equals)) {
+			this.verifier.reportLateLock(current.getAttribute(TransactionDefinition.NAME), lease.key(),
+					this.open.stream().anyMatch((enclosing) -> enclosing.definition == null));
 		}
 	}
 
@@ -235,14 +254,12 @@ final class R2dbcTransaction {
 	Mono<Void> close() {
 		return Mono.defer(() -> (this.definition != null) ? rollback().onErrorComplete() : Mono.empty())
 			.then(Mono.fromRunnable(() -> this.finished.complete(null)))
+			.then(Mono.fromRunnable(() -> this.open.remove(this)))
 			.then(Mono.defer(() -> Mono.from(this.connection.close())));
 	}
 
 	private Mono<Void> end() {
-		return this.gate.unlock().then(Mono.fromRunnable(() -> {
-			this.definition = null;
-			this.open.remove(this);
-		}));
+		return this.gate.unlock().then(Mono.fromRunnable(() -> this.definition = null));
 	}
 
 }

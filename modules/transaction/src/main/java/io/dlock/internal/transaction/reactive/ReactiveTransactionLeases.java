@@ -12,6 +12,7 @@ import java.util.Objects;
 import java.util.WeakHashMap;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 
 import io.dlock.Lease;
 import io.dlock.LockLostException;
@@ -113,6 +114,7 @@ public final class ReactiveTransactionLeases implements TransactionSynchronizati
 				? (R2dbcTransaction) open.peekLast() : null;
 		ReactiveTransactionLeases created = new ReactiveTransactionLeases(r2dbc);
 		if (r2dbc != null) {
+			r2dbc.keeper = created;
 			var _ = r2dbc.finished.thenRun(created::complete);
 		}
 		manager.registerSynchronization(created);
@@ -129,9 +131,21 @@ public final class ReactiveTransactionLeases implements TransactionSynchronizati
 				&& transaction.getSynchronizations() == null;
 	}
 
-	/** Returns the leases that the transaction holds on any of the given keys. */
-	public synchronized List<Lease> leasesOf(List<String> keys) {
-		return keys.stream().map(this.leasesByKey::get).filter(Objects::nonNull).toList();
+	/**
+	 * Returns the leases on any of the given keys that the subscriber's transaction
+	 * holds, or an R2DBC transaction that it has suspended, for which it would wait
+	 * forever.
+	 */
+	public static List<Lease> leasesOf(ContextView context, List<String> keys) {
+		TransactionContext transaction = context.getOrDefault(TransactionContext.class, null);
+		Stream<@Nullable ReactiveTransactionLeases> open = (transaction != null
+				&& transaction.getResources().get(R2dbcTransaction.OPEN) instanceof Deque<?> r2dbc)
+						? r2dbc.stream().map((each) -> ((R2dbcTransaction) each).keeper) : Stream.of();
+		return Stream.concat(Stream.ofNullable(of(context)), open)
+			.filter(Objects::nonNull)
+			.distinct()
+			.flatMap((leases) -> keys.stream().map(leases.leasesByKey::get).filter(Objects::nonNull))
+			.toList();
 	}
 
 	/** Returns the lease that the commit will verify for a key, if any. */
@@ -147,14 +161,20 @@ public final class ReactiveTransactionLeases implements TransactionSynchronizati
 		return leaseOf(lease.key());
 	}
 
+	/** Returns false if a manager is known to commit its work elsewhere. */
+	public boolean isJoinedBy(@Nullable Object manager) {
+		return this.r2dbc == null || this.r2dbc.isJoinedBy(manager);
+	}
+
 	/**
 	 * Keeps leases until the transaction completes, unless it already has.
+	 * @param entered the leases that the caller already holds, which are never late
 	 * @throws IllegalStateException if a lock is too late to protect the transaction
 	 */
-	public void join(List<Lease> leases) {
+	public void join(List<Lease> leases, List<Lease> entered) {
 		try {
 			PinnedLeases.unwrap(leases.stream().map(this::hold).filter(Objects::nonNull).toList())
-				.forEach((this.r2dbc != null) ? this.r2dbc::join : this.check::add);
+				.forEach((this.r2dbc != null) ? (lease) -> this.r2dbc.join(lease, entered) : this.check::add);
 		}
 		catch (RuntimeException ex) {
 			failCommit(ex);
