@@ -5,18 +5,20 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 
 import javax.sql.DataSource;
 
 import com.zaxxer.hikari.HikariDataSource;
+import com.zaxxer.hikari.HikariPoolMXBean;
 import io.dlock.Lease;
 import io.dlock.LeaseGroup;
 import io.dlock.LockOptions;
-import io.dlock.LockRegistry;
 import io.dlock.annotation.WithLock;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.internal.transaction.comparison.Step.Api;
 import io.dlock.internal.transaction.comparison.Step.Manager;
+import io.dlock.internal.transaction.comparison.Step.Phase;
 import io.dlock.internal.transaction.comparison.Step.Transaction;
 import jakarta.persistence.EntityManagerFactory;
 
@@ -24,11 +26,8 @@ import org.springframework.batch.infrastructure.support.transaction.Resourceless
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.beans.factory.annotation.Value;
-import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
-import org.springframework.boot.builder.SpringApplicationBuilder;
-import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Primary;
@@ -42,45 +41,50 @@ import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
 
 /**
- * An application with two databases and a transaction manager for each {@link Manager}.
- * It has dlock's defaults, unless it is the control.
+ * An instance with JDBC, or with JPA for its first database.
  */
-final class Instance implements AutoCloseable {
+final class BlockingInstance extends Instance {
 
 	private static final Map<Manager, Class<? extends LockedMethods>> METHODS = Map.of(Manager.FIRST, First.class,
 			Manager.SECOND, Second.class, Manager.RESOURCELESS, Resourceless.class);
 
-	private final ConfigurableApplicationContext context;
-
-	Instance(List<String> properties) {
-		this.context = new SpringApplicationBuilder(Beans.class).web(WebApplicationType.NONE)
-			.registerShutdownHook(false)
-			.properties("spring.application.name=shop", "spring.main.banner-mode=off",
-					// Spring logs each exception of a listener.
-					"logging.level.org.springframework.transaction=off")
-			.properties(properties.toArray(String[]::new))
-			.run();
+	BlockingInstance(List<String> properties) {
+		super(Beans.class, properties);
 	}
 
-	LockRegistry locks() {
-		return this.context.getBean(LockRegistry.class);
+	@Override
+	void update(Manager database, String sql) {
+		new JdbcTemplate(pool(database)).update(sql);
 	}
 
-	JdbcTemplate jdbc(Manager database) {
-		return new JdbcTemplate(pool(database));
+	@Override
+	List<String> query(Manager database, String sql) {
+		return new JdbcTemplate(pool(database)).queryForList(sql, String.class);
 	}
 
-	HikariDataSource pool(Manager database) {
+	@Override
+	boolean usesConnection(Manager database) {
+		return pool(database).getHikariPoolMXBean() instanceof HikariPoolMXBean pool && pool.getActiveConnections() > 0;
+	}
+
+	private HikariDataSource pool(Manager database) {
 		return this.context.getBean((database == Manager.FIRST) ? "firstPool" : "secondPool", HikariDataSource.class);
 	}
 
-	PlatformTransactionManager manager(Manager manager) {
-		return this.context.getBean(manager.name(), PlatformTransactionManager.class);
+	@Override
+	void transact(Transaction transaction, Runnable body) {
+		TransactionTemplate template = new TransactionTemplate(
+				this.context.getBean(transaction.manager().name(), PlatformTransactionManager.class));
+		template.setPropagationBehavior(transaction.propagation().value());
+		template.executeWithoutResult((_) -> body.run());
 	}
 
-	/** Calls an annotated method, which in the control has only its transaction. */
+	@Override
 	void call(List<String> keys, Transaction transaction, Runnable body) {
 		LockedMethods methods = this.context.getBean(Objects.requireNonNull(METHODS.get(transaction.manager())));
 		switch (transaction.propagation()) {
@@ -94,7 +98,7 @@ final class Instance implements AutoCloseable {
 		}
 	}
 
-	/** Runs a body under dlock's locks. */
+	@Override
 	void lock(Api api, List<String> keys, Runnable body) {
 		Runnable rest = (keys.size() == 1) ? body : () -> lock(api, keys.subList(1, keys.size()), body);
 		String key = keys.getFirst();
@@ -146,8 +150,37 @@ final class Instance implements AutoCloseable {
 	}
 
 	@Override
-	public void close() {
-		this.context.close();
+	boolean synchronize(int order, Consumer<Phase> callback) {
+		if (!TransactionSynchronizationManager.isSynchronizationActive()) {
+			return false;
+		}
+		TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+
+			@Override
+			public int getOrder() {
+				return order;
+			}
+
+			@Override
+			public void beforeCommit(boolean readOnly) {
+				callback.accept(Phase.BEFORE_COMMIT);
+			}
+
+			@Override
+			public void afterCommit() {
+				callback.accept(Phase.AFTER_COMMIT_CALLBACK);
+			}
+
+			@Override
+			public void afterCompletion(int status) {
+				if (status != STATUS_UNKNOWN) {
+					callback.accept(
+							(status == STATUS_COMMITTED) ? Phase.AFTER_COMMIT_LISTENER : Phase.AFTER_ROLLBACK_LISTENER);
+				}
+			}
+
+		});
+		return true;
 	}
 
 	@ImportAutoConfiguration(DlockAutoConfiguration.class)

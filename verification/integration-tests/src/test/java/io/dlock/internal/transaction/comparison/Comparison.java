@@ -8,6 +8,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 import io.dlock.internal.transaction.comparison.Step.Manager;
+import org.awaitility.core.ConditionTimeoutException;
 import org.jspecify.annotations.Nullable;
 
 import static org.awaitility.Awaitility.await;
@@ -18,7 +19,7 @@ import static org.awaitility.Awaitility.await;
 final class Comparison implements AutoCloseable {
 
 	/** A program takes milliseconds, and dlock's default wait timeout is 30 seconds. */
-	static final Duration STALL = Duration.ofSeconds(20);
+	static final Duration STALL = Duration.ofSeconds(Long.getLong("stall", 20));
 
 	/** Most simplifications of a stalled program stall too. */
 	private static final Duration STALL_WHILE_SHRINKING = Duration.ofSeconds(1);
@@ -38,12 +39,12 @@ final class Comparison implements AutoCloseable {
 	 */
 	Comparison(Environment environment, List<String> properties) {
 		this.environment = environment;
-		this.control = new Instance(Stream.concat(properties.stream(), Stream.of("dlock.enabled=false")).toList());
+		this.control = environment.start(Stream.concat(properties.stream(), Stream.of("dlock.enabled=false")).toList());
 		for (Manager database : List.of(Manager.FIRST, Manager.SECOND)) {
-			this.control.jdbc(database)
-				.execute("CREATE TABLE IF NOT EXISTS work (run INT, step VARCHAR(99), PRIMARY KEY (run, step))");
+			this.control.update(database,
+					"CREATE TABLE IF NOT EXISTS work (run INT, step VARCHAR(99), PRIMARY KEY (run, step))");
 		}
-		this.instances = List.of(new Instance(properties), new Instance(properties));
+		this.instances = List.of(environment.start(properties), environment.start(properties));
 		// A store that has just been created grants no lock for a moment.
 		this.instances.forEach((instance) -> instance.locks().obtain("ready").run(Thread::onSpinWait));
 	}
@@ -56,6 +57,9 @@ final class Comparison implements AutoCloseable {
 		Fault fault = compareEachWay(program, STALL);
 		if (fault == null) {
 			return null;
+		}
+		if (findHeld(program) != null) {
+			return fault.toString(); // The leak would make any program fail.
 		}
 		Fault minimal = fault;
 		for (Fault simpler = fault; simpler != null; simpler = simplify(simpler)) {
@@ -101,7 +105,7 @@ final class Comparison implements AutoCloseable {
 		models.addAll(actual.models());
 		if (!completed) {
 			// An interrupted request is withdrawn in the background.
-			await().until(() -> findLeak(program) == null);
+			findLeak(program);
 			return canDeadlock(actual.models()) ? null : new Fault(program, "It stalls where row locks would not");
 		}
 		if (!actual.violations().isEmpty()) {
@@ -127,7 +131,22 @@ final class Comparison implements AutoCloseable {
 		return models.size() == 2 && TransactionModel.canDeadlock(models.get(0), models.get(1));
 	}
 
+	/** A reactive transaction does not wait for the release of its locks. */
 	private @Nullable Fault findLeak(Program program) {
+		try {
+			await().pollInSameThread()
+				.pollDelay(Duration.ZERO)
+				.pollInterval(Duration.ofMillis(2))
+				.atMost(STALL)
+				.until(() -> findHeld(program) == null);
+			return null;
+		}
+		catch (ConditionTimeoutException _) {
+			return findHeld(program);
+		}
+	}
+
+	private @Nullable Fault findHeld(Program program) {
 		for (String key : ProgramGenerator.KEYS) {
 			if (this.instances.getLast().locks().holder(key).isPresent()) {
 				return new Fault(program, "Lock '" + key + "' is still held");
@@ -135,9 +154,9 @@ final class Comparison implements AutoCloseable {
 		}
 		for (Instance instance : this.instances) {
 			for (Manager database : List.of(Manager.FIRST, Manager.SECOND)) {
-				var pool = instance.pool(database).getHikariPoolMXBean();
-				if (pool != null && pool.getActiveConnections() > 0) {
-					return new Fault(program, "A connection is still in use");
+				if (instance.usesConnection(database)) {
+					return new Fault(program,
+							"A connection is still in use. In the control: " + this.control.usesConnection(database));
 				}
 			}
 		}

@@ -1,5 +1,7 @@
 package io.dlock.internal.transaction.comparison;
 
+import java.util.List;
+
 import io.dlock.internal.transaction.comparison.Step.Manager;
 
 /**
@@ -7,9 +9,17 @@ import io.dlock.internal.transaction.comparison.Step.Manager;
  *
  * @param database {@code postgres} or {@code mysql}
  * @param store the value of {@code dlock.store}
- * @param jpa whether the first transaction manager is that of JPA
+ * @param api {@code JDBC}, {@code R2DBC}, or {@code JPA} for the first manager
  */
-record Environment(String database, String store, boolean jpa) {
+record Environment(String database, String store, String api) {
+
+	boolean isReactive() {
+		return this.api.equals("R2DBC");
+	}
+
+	Instance start(List<String> properties) {
+		return isReactive() ? new ReactiveInstance(properties) : new BlockingInstance(properties);
+	}
 
 	/** Returns whether a lock that follows a statement is refused. */
 	boolean refusesLateLocks(Manager manager) {

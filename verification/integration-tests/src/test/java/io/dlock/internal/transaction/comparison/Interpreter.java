@@ -6,6 +6,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 
 import io.dlock.LockException;
 import io.dlock.StaleLockException;
@@ -26,12 +27,8 @@ import io.dlock.internal.transaction.comparison.Step.Write;
 import io.dlock.internal.transaction.comparison.TransactionModel.Physical;
 import org.jspecify.annotations.Nullable;
 
-import org.springframework.transaction.TransactionStatus;
+import org.springframework.core.Ordered;
 import org.springframework.transaction.annotation.Propagation;
-import org.springframework.transaction.interceptor.TransactionAspectSupport;
-import org.springframework.transaction.support.TransactionSynchronization;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
-import org.springframework.transaction.support.TransactionTemplate;
 
 /**
  * Runs the steps of one thread, and records what the application can observe. A step is
@@ -87,13 +84,13 @@ final class Interpreter {
 
 	private void execute(String path, Step step) {
 		switch (step) {
-			case Read(Manager database) -> this.trace.add(path + " read " + count(database, this.thread));
-			case Write(Manager database) -> insert(database, path);
+			case Read(Manager database) -> this.trace.add(path + " read " + count(path, database, this.thread));
+			case Write(Manager database) -> insert(path, database, path);
 			case Mail _ -> this.trace.add(path + " mail");
 			case Fail _ -> throw new UnsupportedOperationException("The program has failed");
 			case Deposit(String key) -> callLocked(path,
 					new LockedTransaction(List.of(key), new Transaction(Manager.FIRST, Propagation.REQUIRES_NEW)),
-					() -> insert(Manager.FIRST, key + count(Manager.FIRST, key)));
+					() -> insert(path, Manager.FIRST, key + count(path, Manager.FIRST, key)));
 			case Block(var construct, var steps) -> {
 				Runnable body = () -> execute(path, steps);
 				switch (construct) {
@@ -107,16 +104,41 @@ final class Interpreter {
 		}
 	}
 
-	private @Nullable Integer count(Manager database, String prefix) {
-		this.model.onStatement(database);
-		return this.instance.jdbc(database)
-			.queryForObject("SELECT COUNT(*) FROM work WHERE run = ? AND step LIKE ?", Integer.class, this.run.id,
-					prefix + "%");
+	private int count(String path, Manager database, String prefix) {
+		String sql = "SELECT step FROM work WHERE run = %s AND step LIKE '%s%%'".formatted(this.run.id, prefix);
+		return executeSql(path, database, () -> this.instance.query(database, sql).size());
 	}
 
-	private void insert(Manager database, String step) {
+	private void insert(String path, Manager database, String step) {
+		executeSql(path, database, () -> {
+			this.instance.update(database, "INSERT INTO work VALUES (%s, '%s')".formatted(this.run.id, step));
+			return 1;
+		});
+	}
+
+	/**
+	 * With R2DBC, a refused lock also fails the remaining statements of its transaction.
+	 */
+	private int executeSql(String path, Manager database, IntSupplier statement) {
 		this.model.onStatement(database);
-		this.instance.jdbc(database).update("INSERT INTO work VALUES (?, ?)", this.run.id, step);
+		if (this.run.isControl()) {
+			this.run.replayRefusal(path + " statement");
+		}
+		try {
+			return statement.getAsInt();
+		}
+		catch (RuntimeException ex) {
+			if (this.run.environment.isReactive() && isDoomed(this.model.current(database), ex)) {
+				this.run.refusals.put(path + " statement", ex);
+			}
+			throw ex;
+		}
+	}
+
+	/** Returns whether an exception repeats the refusal of a transaction's lock. */
+	private boolean isDoomed(@Nullable Physical transaction, RuntimeException ex) {
+		return this.run.refusals.containsValue(ex) && transaction != null
+				&& this.doomed.stream().anyMatch((late) -> late.contains(transaction));
 	}
 
 	private void catchException(String path, Runnable body) {
@@ -129,11 +151,7 @@ final class Interpreter {
 	}
 
 	private void postpone(String path, Phase phase, Runnable body) {
-		if (!TransactionSynchronizationManager.isSynchronizationActive()) {
-			body.run();
-			return;
-		}
-		synchronize(TransactionSynchronization.LOWEST_PRECEDENCE, (reached) -> {
+		boolean postponed = this.instance.synchronize(Ordered.LOWEST_PRECEDENCE, (reached) -> {
 			try {
 				if (reached == phase) {
 					body.run();
@@ -145,35 +163,9 @@ final class Interpreter {
 				throw ex;
 			}
 		});
-	}
-
-	private static void synchronize(int order, Consumer<Phase> callback) {
-		TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-
-			@Override
-			public int getOrder() {
-				return order;
-			}
-
-			@Override
-			public void beforeCommit(boolean readOnly) {
-				callback.accept(Phase.BEFORE_COMMIT);
-			}
-
-			@Override
-			public void afterCommit() {
-				callback.accept(Phase.AFTER_COMMIT_CALLBACK);
-			}
-
-			@Override
-			public void afterCompletion(int status) {
-				if (status != STATUS_UNKNOWN) {
-					callback.accept(
-							(status == STATUS_COMMITTED) ? Phase.AFTER_COMMIT_LISTENER : Phase.AFTER_ROLLBACK_LISTENER);
-				}
-			}
-
-		});
+		if (!postponed) {
+			body.run();
+		}
 	}
 
 	// Locks
@@ -199,19 +191,17 @@ final class Interpreter {
 		new Request(path, method.keys(), this.model.keepers(declared)).run((onGrant) -> new Scope(path, declared)
 			.run((scope) -> this.instance.call(method.keys(), declared, () -> {
 				onGrant.run();
-				scope.enter(TransactionAspectSupport.currentTransactionStatus(), body);
+				scope.enter(body);
 			})));
 	}
 
 	private void transact(String path, Transaction transaction, Runnable body) {
-		TransactionTemplate template = new TransactionTemplate(this.instance.manager(transaction.manager()));
-		template.setPropagationBehavior(transaction.propagation().value());
-		new Scope(path, transaction).run((scope) -> template.executeWithoutResult((it) -> scope.enter(it, body)));
+		new Scope(path, transaction).run((scope) -> this.instance.transact(transaction, () -> scope.enter(body)));
 	}
 
-	/** Neither the programs nor Spring's transaction managers throw these exceptions. */
 	private static boolean isFromDlock(RuntimeException ex) {
-		return ex instanceof IllegalStateException || ex instanceof LockException || ex instanceof StaleLockException;
+		return ex instanceof LockException || ex instanceof StaleLockException || (ex instanceof IllegalStateException
+				&& ex.getStackTrace()[0].getClassName().startsWith("io.dlock."));
 	}
 
 	/** One request for locks. In the control, this class takes the ordinary locks. */
@@ -236,12 +226,15 @@ final class Interpreter {
 			Interpreter.this.model.onRequest(this.keys, this.keepers);
 			List<ReentrantLock> ordinaryLocks = new ArrayList<>();
 			try {
-				Instance.await(() -> {
+				BlockingInstance.await(() -> {
 					Interpreter.this.run.rendezvous.beforeRequest();
 					if (Interpreter.this.run.isControl()) {
 						Interpreter.this.run.replayRefusal(this.path);
 						for (String key : this.keys) {
-							ordinaryLocks.add(Interpreter.this.run.lockOrdinarily(key));
+							// A reactive body reenters the lock on another thread.
+							if (!Interpreter.this.model.hasEntered(key)) {
+								ordinaryLocks.add(Interpreter.this.run.lockOrdinarily(key));
+							}
 						}
 					}
 					return this.keys;
@@ -315,22 +308,27 @@ final class Interpreter {
 			}
 		}
 
-		void enter(TransactionStatus status, Runnable body) {
-			if (status.isNewTransaction()) {
+		void enter(Runnable body) {
+			boolean begins = switch (this.declared.propagation()) {
+				case REQUIRES_NEW -> true;
+				case REQUIRED, NESTED -> Interpreter.this.model.current(this.declared.manager()) == null;
+				default -> false;
+			};
+			if (begins) {
 				Physical transaction = new Physical(this.declared.manager());
 				this.begun = transaction;
-				synchronize(TransactionSynchronization.HIGHEST_PRECEDENCE, (phase) -> {
+				Interpreter.this.instance.synchronize(Ordered.HIGHEST_PRECEDENCE, (phase) -> {
 					transaction.ended = phase != Phase.BEFORE_COMMIT;
 					transaction.committed |= phase == Phase.AFTER_COMMIT_CALLBACK;
 				});
 			}
-			if (status.isNewTransaction() || !status.hasTransaction()) {
+			if (begins || this.declared.propagation() == Propagation.NOT_SUPPORTED) {
 				Interpreter.this.model.replace(this.declared.manager(), this.begun);
 			}
 			body.run();
 			this.returned = true;
 			if (Interpreter.this.run.isControl() && this.begun != null) {
-				synchronize(TransactionSynchronization.LOWEST_PRECEDENCE, (phase) -> {
+				Interpreter.this.instance.synchronize(Ordered.LOWEST_PRECEDENCE, (phase) -> {
 					if (phase == Phase.BEFORE_COMMIT) {
 						Interpreter.this.run.replayRefusal(this.commitPath);
 					}
@@ -339,8 +337,7 @@ final class Interpreter {
 		}
 
 		private void onRefusal(RuntimeException refusal) {
-			boolean hadRefusedLock = Interpreter.this.run.refusals.containsValue(refusal)
-					&& Interpreter.this.doomed.stream().anyMatch((late) -> late.contains(this.begun));
+			boolean hadRefusedLock = isDoomed(this.begun, refusal);
 			boolean stale = this.begun != null && this.begun.lockedLate && refusal instanceof StaleLockException
 					&& Interpreter.this.run.environment.refusesStaleSnapshots(this.begun.manager);
 			Interpreter.this.run.refusals.put(this.commitPath, refusal);

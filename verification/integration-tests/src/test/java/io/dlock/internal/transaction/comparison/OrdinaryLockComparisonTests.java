@@ -22,14 +22,15 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 /**
  * Runs generated programs with dlock and with an ordinary lock. {@code -Dprograms} sets
  * their number, {@code -Dseed} the first seed, and {@code -Dfaults} after how many faults
- * a test stops.
+ * a test stops. {@code -Dapi} selects one API, and {@code -Dstall} the seconds after
+ * which a program has stalled.
  */
 @Tag("slow")
 @ParameterizedClass(name = "{0}")
 @ValueSource(strings = { "postgres", "mysql" })
 class OrdinaryLockComparisonTests {
 
-	private static final int PROGRAMS = Integer.getInteger("programs", 250);
+	private static final int PROGRAMS = Integer.getInteger("programs", 300);
 
 	private static final long FIRST_SEED = Long.getLong("seed", 0);
 
@@ -55,32 +56,36 @@ class OrdinaryLockComparisonTests {
 		}
 	}
 
-	/** Each row has its own seeds, because most faults do not depend on the store. */
-	@ParameterizedTest(name = "{0}, JPA: {1}")
-	@CsvSource({ "redis, false, 0", "jdbc, false, 1", "redis, true, 2", "jdbc, true, 3" })
+	/**
+	 * Each row has its own seeds, because most faults do not depend on the store. The
+	 * fastest row runs all programs, and the others a fraction.
+	 */
+	@ParameterizedTest(name = "{0}, {1}")
+	@CsvSource({ "redis, JDBC, 0, 1", "jdbc, JDBC, 1, 5", "redis, JPA, 2, 5", "jdbc, JPA, 3, 8", "redis, R2DBC, 4, 5" })
 	@Timeout(value = 1, unit = TimeUnit.HOURS)
-	void dlockIsNeverWorseThanOrdinaryLock(String store, boolean jpa, int row) throws InterruptedException {
-		Environment environment = new Environment(this.database, store, jpa);
+	void dlockIsNeverWorseThanOrdinaryLock(String store, String api, int row, int divisor) throws InterruptedException {
+		assumeTrue(api.matches(System.getProperty("api", ".*")), "Another API is selected");
+		Environment environment = new Environment(this.database, store, api);
 		List<String> faults = new ArrayList<>();
 		try (RedisServer redis = RedisServer.start();
 				Comparison comparison = new Comparison(environment, properties(environment, redis))) {
 			long first = FIRST_SEED + (long) row * PROGRAMS;
-			for (long seed = first; seed < first + PROGRAMS && faults.size() < MAX_FAULTS; seed++) {
-				String fault = comparison.findFault(ProgramGenerator.generate(seed));
+			for (long seed = first; seed < first + PROGRAMS / divisor && faults.size() < MAX_FAULTS; seed++) {
+				String fault = comparison.findFault(ProgramGenerator.generate(seed, environment));
 				if (fault != null) {
 					faults.add("%nSeed %s in %s: %s".formatted(seed, environment, fault));
 				}
 			}
 			System.out.println(environment + ": " + comparison.counts);
 			assertThat(faults).isEmpty();
-			assertThat(comparison.counts.get("equal on 2")).isGreaterThanOrEqualTo(PROGRAMS / 4);
+			assertThat(comparison.counts.get("equal on 2")).isGreaterThanOrEqualTo(PROGRAMS / divisor / 4);
 		}
 	}
 
 	private static List<String> properties(Environment environment, RedisServer redis) {
 		List<String> properties = new ArrayList<>(List.of("first.url=" + server.url(),
 				"second.url=" + server.url().replaceFirst("/(postgres|test)\\b(?!ql)", "/other"),
-				"first.jpa=" + environment.jpa(), "dlock.store=" + environment.store()));
+				"first.jpa=" + environment.api().equals("JPA"), "dlock.store=" + environment.store()));
 		if (environment.store().equals("redis")) {
 			properties.addAll(List.of("dlock.host=" + redis.host(), "dlock.port=" + redis.port()));
 		}

@@ -48,7 +48,8 @@ record Program(List<List<Step>> threads) {
 
 	private static Stream<Construct> simplify(Construct construct) {
 		return switch (construct) {
-			case Transaction(var manager, var propagation) when propagation != Propagation.REQUIRED ->
+			case Transaction(var manager, var propagation) when propagation != Propagation.REQUIRED
+					&& propagation != Propagation.REQUIRES_NEW ->
 				Stream.of(new Transaction(manager, Propagation.REQUIRED));
 			case Lock(var api, var keys) when keys.size() > 1 ->
 				keys.stream().map((key) -> new Lock(api, List.of(key)));

@@ -37,16 +37,22 @@ final class ProgramGenerator {
 
 	private final List<String> keys;
 
-	private ProgramGenerator(long seed, List<String> keys) {
+	private final boolean reactive;
+
+	/** How many callbacks that follow a commit or rollback enclose the current step. */
+	private int lateCallbacks;
+
+	private ProgramGenerator(long seed, List<String> keys, Environment environment) {
+		this.reactive = environment.isReactive();
 		this.random = new SplittableRandom(seed);
 		this.keys = keys;
 	}
 
 	/** The second thread usually runs the same code as the first, for other keys. */
-	static Program generate(long seed) {
+	static Program generate(long seed, Environment environment) {
 		long secondSeed = (seed % 4 == 0) ? ~seed : seed;
-		return new Program(List.of(new ProgramGenerator(seed, KEYS).thread(),
-				new ProgramGenerator(secondSeed, List.of("b", "a", "c")).thread()));
+		return new Program(List.of(new ProgramGenerator(seed, KEYS, environment).thread(),
+				new ProgramGenerator(secondSeed, List.of("b", "a", "c"), environment).thread()));
 	}
 
 	private List<Step> thread() {
@@ -88,8 +94,13 @@ final class ProgramGenerator {
 		}
 		// A callback is the start of other work, and does not count as a level.
 		int bodyDepth = (construct instanceof Callback && depth == 2 && chance(90)) ? 1 : depth;
-		return new Block(construct,
-				Stream.generate(() -> step(current, available, bodyDepth)).limit(this.random.nextInt(1, 4)).toList());
+		int late = (construct instanceof Callback(Phase phase) && phase != Phase.BEFORE_COMMIT) ? 1 : 0;
+		this.lateCallbacks += late;
+		List<Step> body = Stream.generate(() -> step(current, available, bodyDepth))
+			.limit(this.random.nextInt(1, 4))
+			.toList();
+		this.lateCallbacks -= late;
+		return new Block(construct, body);
 	}
 
 	private Step statement(Manager current, List<String> keys) {
@@ -124,6 +135,10 @@ final class ProgramGenerator {
 
 	private Transaction transaction(Manager current) {
 		Manager manager = (current != Manager.RESOURCELESS && chance(50)) ? current : manager();
+		if (this.reactive && this.lateCallbacks > 0) {
+			// Even without dlock, Spring fails a commit whose callback has joined it.
+			return new Transaction(manager, Propagation.REQUIRES_NEW);
+		}
 		if (chance(55)) {
 			return new Transaction(manager, Propagation.REQUIRED);
 		}
@@ -131,7 +146,7 @@ final class ProgramGenerator {
 	}
 
 	private Manager manager() {
-		return chance(60) ? Manager.FIRST : (chance(60) ? Manager.SECOND : Manager.RESOURCELESS);
+		return chance(60) ? Manager.FIRST : ((chance(60) || this.reactive) ? Manager.SECOND : Manager.RESOURCELESS);
 	}
 
 	private boolean chance(int percent) {

@@ -107,8 +107,8 @@ final class Run {
 	 */
 	List<String> result(Instance reader) {
 		Stream<String> rows = Stream.of(Manager.FIRST, Manager.SECOND)
-			.map((database) -> database + " has " + reader.jdbc(database)
-				.queryForList("SELECT step FROM work WHERE run = ? ORDER BY step", String.class, this.id));
+			.map((database) -> database + " has "
+					+ reader.query(database, "SELECT step FROM work WHERE run = " + this.id + " ORDER BY step"));
 		return Stream.concat(this.interpreters.stream().flatMap((interpreter) -> interpreter.trace.stream()), rows)
 			.toList();
 	}

@@ -104,6 +104,10 @@ final class TransactionModel {
 		return this.open.stream().anyMatch((transaction) -> transaction.ended);
 	}
 
+	boolean hasEntered(String key) {
+		return this.entered.contains(key);
+	}
+
 	void enter(List<String> keys) {
 		this.entered.addAll(keys);
 	}
