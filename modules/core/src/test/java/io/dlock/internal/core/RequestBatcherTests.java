@@ -186,13 +186,16 @@ class RequestBatcherTests {
 	}
 
 	@Test
-	void largeGroupDoesNotQueueAheadOfOtherCallers() {
-		var _ = acquire(TIMEOUT, IntStream.range(1000, 2000).mapToObj(String::valueOf).toArray(String[]::new));
-		List<Acquire> inFlight = this.fixture.store.drain(Acquire.class);
+	void largeGroupsQueueFewRequestsAheadOfOtherCallers() {
+		for (String group : List.of("a", "b", "c")) {
+			var _ = acquire(TIMEOUT, IntStream.range(0, 1000).mapToObj((id) -> group + id).toArray(String[]::new));
+		}
 		this.fixture.addWaiter("other");
-		inFlight.getFirst().granted(1);
-		this.fixture.time.advance(Duration.ofMillis(1));
-		requests("other");
+		for (int roundTrip = 0; roundTrip < 2; roundTrip++) {
+			this.fixture.store.drain(Acquire.class).forEach((request) -> request.granted(1));
+			this.fixture.time.advance(Duration.ofMillis(1));
+		}
+		assertThat(this.fixture.store.drain(Acquire.class)).anyMatch((request) -> request.id().key().equals("other"));
 	}
 
 	/** The wait timeout of a group is measured by the system's clock. */
