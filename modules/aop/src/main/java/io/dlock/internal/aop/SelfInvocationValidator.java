@@ -37,12 +37,6 @@ import org.springframework.util.StringUtils;
  */
 final class SelfInvocationValidator {
 
-	private static final String MESSAGE = """
-			%s calls annotated methods on 'this', or passes 'this' to code that can, which bypasses the annotations:
-			- %s
-			Move each annotated method to another bean, or %s. If a caller needs no lock, let both methods call a \
-			private one. If the calls are correct, set dlock.self-invocation=log""";
-
 	private static final Logger logger = LoggerFactory.getLogger(SelfInvocationValidator.class);
 
 	private final Class<?> beanClass;
@@ -121,8 +115,12 @@ final class SelfInvocationValidator {
 					&& IgnoredAnnotationValidator.isCallback(method, this.beanClass, definition));
 		String remedy = inCallback ? "acquire its key with LockRegistry"
 				: "inject the bean into itself with @Lazy and use that reference instead of 'this'";
-		return this.bypasses.isEmpty() ? null
-				: MESSAGE.formatted(this.beanClass.getName(), String.join("\n- ", this.bypasses), remedy);
+		return this.bypasses.isEmpty() ? null : """
+				%s calls annotated methods on 'this', or passes 'this' to code that can, which bypasses the proxy:
+				- %s
+				Move each annotated method to another bean, or %s. If a caller needs no lock, let both methods \
+				call a private one. If the calls are correct, set dlock.self-invocation=log"""
+			.formatted(this.beanClass.getName(), String.join("\n- ", this.bypasses), remedy);
 	}
 
 	private void check(Body caller, Body callee, Set<String> sites) {

@@ -289,13 +289,13 @@ class SelfInvocationTests {
 
 	static class InnerClassInField extends Locked {
 
-		private final Task task = new Task();
+		private final Step step = new Step();
 
 		void call() {
-			this.task.run();
+			this.step.run();
 		}
 
-		class Task {
+		class Step {
 
 			void run() {
 				pay();
