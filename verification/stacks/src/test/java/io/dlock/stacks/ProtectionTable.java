@@ -12,7 +12,7 @@ import io.dlock.testing.ProjectFiles;
 
 /**
  * Reads the table of tested stacks from the user documentation. A cell has one value for
- * all databases, or a value for each, as in "Protected on PostgreSQL, rejected on MySQL".
+ * all databases, or a value for each, as in "Current on PostgreSQL, rejected on MySQL".
  */
 final class ProtectionTable {
 

@@ -143,9 +143,9 @@ class StackTests {
 			return "rejected";
 		}
 		if (!contended.stream().allMatch(Outcome::isRight)) {
-			return "not protected";
+			return "stale";
 		}
-		return contended.stream().anyMatch(Outcome::hasFailures) ? "rejected if stale" : "protected";
+		return contended.stream().anyMatch(Outcome::hasFailures) ? "rejected if stale" : "current";
 	}
 
 	/** The transfers that lock first must succeed, so at most one call fails. */
