@@ -27,7 +27,6 @@ import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.core.env.Environment;
 import org.springframework.util.Assert;
-import org.springframework.util.ReflectionUtils;
 import org.springframework.util.StringUtils;
 
 /**
@@ -110,9 +109,9 @@ final class SelfInvocationValidator {
 	private @Nullable String check(@Nullable AbstractBeanDefinition definition) {
 		this.reachable.forEach((caller, callees) -> callees.forEach((callee, sites) -> check(caller, callee, sites)));
 		// A bean cannot obtain its own proxy while it is being created or destroyed.
-		boolean inCallback = Stream.of(ReflectionUtils.getAllDeclaredMethods(this.beanClass))
-			.anyMatch((method) -> this.callers.contains(method.getName())
-					&& IgnoredAnnotationValidator.isCallback(method, this.beanClass, definition));
+		List<Method> callbacks = BeanIntrospector.findMethods(this.beanClass,
+				(method) -> IgnoredAnnotationValidator.isCallback(method, this.beanClass, definition));
+		boolean inCallback = callbacks.stream().map(Method::getName).anyMatch(this.callers::contains);
 		String remedy = inCallback ? "acquire its key with LockRegistry"
 				: "inject the bean into itself with @Lazy and use that reference instead of 'this'";
 		return this.bypasses.isEmpty() ? null : """
