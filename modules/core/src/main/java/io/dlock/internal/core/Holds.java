@@ -77,9 +77,9 @@ final class Holds {
 	}
 
 	/** Returns the lease of the latest hold, unless it has been released. */
-	@Nullable HeldLease findLease(String key) {
+	@Nullable LeaseState findLease(String key) {
 		List<Hold> holds = of(key);
-		HeldLease latest = holds.isEmpty() ? null : holds.getLast().lease();
+		LeaseState latest = holds.isEmpty() ? null : holds.getLast().lease();
 		return (latest != null && !latest.isReleased()) ? latest : null;
 	}
 
@@ -170,7 +170,7 @@ final class Holds {
 	 */
 	record Hold(LeaseHandle handle, @Nullable LockKind lockedAs, long lockNumber, @Nullable Object unitOfWork) {
 
-		HeldLease lease() {
+		LeaseState lease() {
 			return this.handle.lease();
 		}
 

@@ -18,7 +18,7 @@ import io.dlock.LossReason;
 final class OpenPermits {
 
 	/** The keys are weak, so that a permit that is lost and never closed is dropped. */
-	private final Map<HeldLease, CompletableFuture<LossReason>> stopRequests = Collections
+	private final Map<LeaseState, CompletableFuture<LossReason>> stopRequests = Collections
 		.synchronizedMap(new WeakHashMap<>());
 
 	private final Timer timer;
@@ -43,14 +43,14 @@ final class OpenPermits {
 
 	/** Creates the permit for the first handle of a lease. */
 	DefaultPermit open(LeaseHandle handle) {
-		HeldLease lease = handle.lease();
+		LeaseState lease = handle.lease();
 		CompletableFuture<LossReason> stopRequest = new CompletableFuture<>();
 		this.stopRequests.put(lease, stopRequest);
 		lease.onLost((reason) -> onLost(lease, reason));
 		return new DefaultPermit(handle, stopRequest, this);
 	}
 
-	private void onLost(HeldLease lease, LossReason reason) {
+	private void onLost(LeaseState lease, LossReason reason) {
 		Duration maxHold = lease.definition().options().maxHold();
 		if (stopsWork(reason)) {
 			stop(lease, reason);
@@ -65,25 +65,25 @@ final class OpenPermits {
 	 * Stops the work of a lease if it belongs to an open permit. As with a lock, a
 	 * shutdown then waits for that work for one TTL at most.
 	 */
-	void stop(HeldLease lease, LossReason reason) {
+	void stop(LeaseState lease, LossReason reason) {
 		CompletableFuture<LossReason> stopRequest = this.stopRequests.get(lease);
 		if (stopRequest != null && stopRequest.complete(reason)) {
 			this.timer.schedule(lease.definition().ttl().toNanos(), () -> this.stopRequests.remove(lease));
 		}
 	}
 
-	void removeIfClosed(HeldLease lease) {
+	void removeIfClosed(LeaseState lease) {
 		if (!lease.hasOpenHandle()) {
 			this.stopRequests.remove(lease);
 		}
 	}
 
-	boolean contains(HeldLease lease) {
+	boolean contains(LeaseState lease) {
 		return !lease.isReleased() && this.stopRequests.containsKey(lease);
 	}
 
 	/** Returns the leases of the open permits, whether they are valid or lost. */
-	List<HeldLease> leases() {
+	List<LeaseState> leases() {
 		synchronized (this.stopRequests) {
 			return this.stopRequests.keySet().stream().filter((lease) -> !lease.isReleased()).toList();
 		}

@@ -30,6 +30,8 @@ final class SessionLifecycle {
 
 	private final ThreadLeases threadLeases;
 
+	private final TransactionBridge transactions;
+
 	private final List<Consumer<LockEvent>> listeners;
 
 	private final Supplier<Timer> timerFactory;
@@ -59,11 +61,12 @@ final class SessionLifecycle {
 	};
 
 	SessionLifecycle(LockStore store, RegistrySettings settings, ThreadLeases threadLeases,
-			List<Consumer<LockEvent>> listeners, Supplier<Timer> timerFactory,
+			TransactionBridge transactions, List<Consumer<LockEvent>> listeners, Supplier<Timer> timerFactory,
 			Supplier<ExecutorService> eventExecutorFactory, Random random) {
 		this.store = store;
 		this.settings = settings;
 		this.threadLeases = threadLeases;
+		this.transactions = transactions;
 		this.listeners = List.copyOf(listeners);
 		this.timerFactory = timerFactory;
 		this.eventExecutorFactory = eventExecutorFactory;
@@ -99,7 +102,7 @@ final class SessionLifecycle {
 			return current;
 		}
 		this.instanceId = newInstanceId();
-		this.threadLeases.transactions().acquired().removeAll();
+		this.transactions.forgetAll();
 		Timer timer = this.timerFactory.get();
 		EventPublisher events = new EventPublisher(registry, this.listeners, this.eventExecutorFactory.get(), timer);
 		RegistrySession opened = new RegistrySession(new StoreClient(this.store, instanceId()), this.settings, timer,

@@ -7,6 +7,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 
 import io.dlock.LockKind;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Joins leases to the transactions of the current thread, through the application's
@@ -21,7 +22,7 @@ final class TransactionBridge {
 
 	private final ScopedHolds scopedHolds;
 
-	private final AcquiredLeases acquired;
+	private final UnenteredHandles acquired;
 
 	/** Set before the first lease is acquired, if the application uses transactions. */
 	private volatile TransactionBinding binding = new TransactionBinding() {
@@ -29,10 +30,10 @@ final class TransactionBridge {
 
 	TransactionBridge(ScopedHolds scopedHolds) {
 		this.scopedHolds = scopedHolds;
-		this.acquired = new AcquiredLeases(scopedHolds::currentUnitOfWork);
+		this.acquired = new UnenteredHandles(scopedHolds::currentUnitOfWork);
 	}
 
-	void setBinding(TransactionBinding binding, Supplier<List<TransactionalLease>> threadLeases) {
+	void setBinding(TransactionBinding binding, Supplier<List<TransactionLeaseView>> threadLeases) {
 		binding.setThreadLeases(threadLeases, this.acquired::forNewTransaction, this::lossCount);
 		this.binding = binding;
 		this.acquired.enable();
@@ -50,21 +51,33 @@ final class TransactionBridge {
 		return this.binding.releaseCompleted();
 	}
 
-	List<HeldLease> boundLeases(String key) {
+	List<LeaseState> boundLeases(String key) {
 		return asHeld(this.binding.boundLeases(key));
 	}
 
-	List<HeldLease> someBoundLeases(int limit) {
+	List<LeaseState> someBoundLeases(int limit) {
 		return asHeld(this.binding.someBoundLeases(limit));
 	}
 
 	@SuppressWarnings("unchecked") // Only bind() binds leases.
-	private static List<HeldLease> asHeld(List<TransactionalLease> leases) {
-		return (List<HeldLease>) (List<?>) leases;
+	private static List<LeaseState> asHeld(List<TransactionLeaseView> leases) {
+		return (List<LeaseState>) (List<?>) leases;
 	}
 
-	AcquiredLeases acquired() {
-		return this.acquired;
+	/** Makes a handle protect the thread's transactions, until the result is run. */
+	@Nullable Runnable protect(LeaseHandle.Registration registration) {
+		return this.acquired.add(registration);
+	}
+
+	/**
+	 * Ends the protection by the thread's lost leases of a key that it requests again.
+	 */
+	void forgetLost(String key) {
+		this.acquired.removeLost(key);
+	}
+
+	void forgetAll() {
+		this.acquired.removeAll();
 	}
 
 	/** See {@link TransactionBinding#beforeJoin}. */
@@ -91,9 +104,9 @@ final class TransactionBridge {
 	 * See {@link TransactionBinding#beforeUse}. Reentry, permits and fixed terms do not
 	 * count.
 	 */
-	void beforeUse(List<HeldLease> leases) {
-		List<TransactionalLease> unused = new ArrayList<>(leases.size());
-		for (HeldLease lease : leases) {
+	void beforeUse(List<LeaseState> leases) {
+		List<TransactionLeaseView> unused = new ArrayList<>(leases.size());
+		for (LeaseState lease : leases) {
 			if (lease.definition().kind() != LockKind.SEMAPHORE && !lease.definition().fixedTerm()
 					&& lease.markUsedByCurrentThread()) {
 				unused.add(lease);
@@ -122,7 +135,7 @@ final class TransactionBridge {
 	 * @param definition the caller's definition, which on reentry may differ from the
 	 * leases'
 	 */
-	void bind(List<HeldLease> leases, LeaseDefinition definition) {
+	void bind(List<LeaseState> leases, LeaseDefinition definition) {
 		if (!definition.options().untilCommit()) {
 			return;
 		}

@@ -28,8 +28,8 @@
  * request, and the state machine resends it after a notification or a poll delay, unless
  * the store delivers the grant as a delayed response.
  * <li><strong>Grant.</strong> The store responds with a {@link Grant}, which belongs to
- * the instance and contains 64 tokens. The first waiter receives a {@link HeldLease} with
- * one of them, which application code holds through a {@link LeaseHandle}.
+ * the instance and contains 64 tokens. The first waiter receives a {@link LeaseState}
+ * with one of them, which application code holds through a {@link LeaseHandle}.
  * <li><strong>Renew.</strong> {@link LeaseRenewer} extends the grant in the background.
  * <li><strong>Release.</strong> Closing the last handle ends the lease. A grant that is
  * less than 20 ms old passes to the next local waiter, whose lease takes the next token.
@@ -79,10 +79,10 @@
  * next transition records the loss.
  * </ul>
  * <p>
- * The rest of a {@link HeldLease}, such as its handles, listeners and display name, does
+ * The rest of a {@link LeaseState}, such as its handles, listeners and display name, does
  * not affect its validity and changes through its own methods. Code outside this package
  * sees a lease as a {@link io.dlock.Lease}, a {@link LeaseControl} (annotated methods,
- * jobs and workers) or a {@link TransactionalLease} (transactions), and the registry as
+ * jobs and workers) or a {@link TransactionLeaseView} (transactions), and the registry as
  * an {@link InternalRegistry}. Only the code that creates or starts the registry refers
  * to {@link DefaultLockRegistry}.
  *

@@ -62,7 +62,7 @@ class HandoverAndLossTests {
 			this.fixture.nextRenewal().lost(reason, "it was force-released");
 		}
 		else {
-			HeldLease held = ((LeaseHandle) this.lease.join()).lease();
+			LeaseState held = ((LeaseHandle) this.lease.join()).lease();
 			this.fixture.registry.session("a").locks().stateMachine("a", null).invalidate(held, reason, "a test");
 		}
 		assertThat(this.fixture.events).contains("lost a 100 " + reason);

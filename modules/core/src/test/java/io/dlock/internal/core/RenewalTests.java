@@ -52,7 +52,7 @@ class RenewalTests {
 
 	@Test
 	void revalidationSendsRenewalOnlyAfterHeadStart() {
-		HeldLease lease = ((LeaseHandle) hold("a")).lease();
+		LeaseState lease = ((LeaseHandle) hold("a")).lease();
 		this.fixture.time.advance(Duration.ofMillis(200));
 		assertThat(lease.revalidate()).isDone();
 		assertThat(this.fixture.store.isIdle()).isTrue();
@@ -149,7 +149,7 @@ class RenewalTests {
 	@Test
 	void lossMessageIncludesLastRenewalError() {
 		hold("a");
-		try (LogRecorder log = LogRecorder.of(HeldLease.class)) {
+		try (LogRecorder log = LogRecorder.of(LeaseState.class)) {
 			this.fixture.time.advance(INTERVAL);
 			this.fixture.nextRenewal().result().completeExceptionally(new IllegalStateException("TRYAGAIN"));
 			this.fixture.time.advance(VALID);
@@ -162,7 +162,7 @@ class RenewalTests {
 	@ValueSource(booleans = { true, false })
 	void lossDuringProcessPauseReportsTimeOfExpiry(boolean timerFiresFirst) {
 		Lease lease = hold("a");
-		try (LogRecorder log = LogRecorder.of(HeldLease.class)) {
+		try (LogRecorder log = LogRecorder.of(LeaseState.class)) {
 			Instant before = Instant.now();
 			this.fixture.time.suspend(VALID.plusSeconds(20));
 			if (timerFiresFirst) {

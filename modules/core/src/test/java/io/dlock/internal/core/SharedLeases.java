@@ -20,7 +20,7 @@ final class SharedLeases {
 	private SharedLeases() {
 	}
 
-	static CompletableFuture<Optional<HeldLease>> request(DefaultLockRegistry registry, int limit, Duration timeout) {
+	static CompletableFuture<Optional<LeaseState>> request(DefaultLockRegistry registry, int limit, Duration timeout) {
 		return enqueue(registry, limit, timeout).awaitAsync(Optional::ofNullable);
 	}
 

@@ -47,7 +47,7 @@ class SharedWaiterQueueTests {
 
 	@Test
 	void anyNumberOfReadersHoldTogetherWithBoundedRequests() {
-		List<CompletableFuture<Optional<HeldLease>>> readers = request(10 * MAX_REQUESTS, READER, LONG);
+		List<CompletableFuture<Optional<LeaseState>>> readers = request(10 * MAX_REQUESTS, READER, LONG);
 		for (int round = 0; round < 10; round++) {
 			assertThat(sentRequests()).hasSize(MAX_REQUESTS).allSatisfy((request) -> request.granted(100));
 		}
@@ -77,7 +77,7 @@ class SharedWaiterQueueTests {
 
 	@Test
 	void queueIsRemovedWithItsLastWaiter() {
-		List<CompletableFuture<Optional<HeldLease>>> waiters = request(2, 1, LONG);
+		List<CompletableFuture<Optional<LeaseState>>> waiters = request(2, 1, LONG);
 		queueRequests();
 		waiters.get(1).cancel(false);
 		assertThat(this.fixture.store.isIdle()).isTrue();
@@ -97,14 +97,14 @@ class SharedWaiterQueueTests {
 			.limit(3)
 			.toList();
 		instances.forEach(DefaultLockRegistry::start);
-		List<CompletableFuture<Optional<HeldLease>>> waiters = new ArrayList<>();
+		List<CompletableFuture<Optional<LeaseState>>> waiters = new ArrayList<>();
 		for (int i = 0; i < 240; i++) { // Ten of every twelve belong to the last
 										// instance.
 			waiters.add(SharedLeases.request(instances.get(Math.min(i % 12, 2)), 2, LONG));
 			time.advance(Duration.ofMillis(1));
 		}
 		assertThat(instances.get(0).describe("a").waiters()).hasSize(3 * 2);
-		for (CompletableFuture<Optional<HeldLease>> waiter : waiters) {
+		for (CompletableFuture<Optional<LeaseState>> waiter : waiters) {
 			assertThat(waiter).matches(this::isAcquired);
 			waiter.join().orElseThrow().release();
 		}
@@ -140,7 +140,7 @@ class SharedWaiterQueueTests {
 	@Test
 	void callThatDoesNotWaitFollowsLocalWaitersWhileKeyMayBeFree() {
 		request(MAX_REQUESTS + 1, READER, LONG);
-		CompletableFuture<Optional<HeldLease>> attempt = request(READER, Duration.ZERO);
+		CompletableFuture<Optional<LeaseState>> attempt = request(READER, Duration.ZERO);
 		assertThat(sentRequests()).hasSize(MAX_REQUESTS).allSatisfy((request) -> request.granted(100));
 		assertThat(this.fixture.nextAcquire().request().waited()).isNotNull();
 		this.fixture.nextAcquire().granted(100);
@@ -149,7 +149,7 @@ class SharedWaiterQueueTests {
 
 	@Test
 	void concurrentCallsThatDoNotWaitAllReachStore() {
-		List<CompletableFuture<Optional<HeldLease>>> attempts = request(100, 100, Duration.ZERO);
+		List<CompletableFuture<Optional<LeaseState>>> attempts = request(100, 100, Duration.ZERO);
 		assertThat(sentRequests()).hasSize(100).allSatisfy((request) -> request.granted(100));
 		assertThat(attempts).allMatch(this::isAcquired);
 	}
@@ -159,7 +159,7 @@ class SharedWaiterQueueTests {
 	@Test
 	void localWaiterTimesOutWithoutCommand() {
 		request(1, 1, LONG);
-		CompletableFuture<Optional<HeldLease>> local = request(1, SHORT);
+		CompletableFuture<Optional<LeaseState>> local = request(1, SHORT);
 		queueRequests();
 		this.fixture.time.advance(SHORT);
 		assertThat(local).isCompletedWithValue(Optional.empty());
@@ -169,8 +169,8 @@ class SharedWaiterQueueTests {
 
 	@Test
 	void waiterThatIsSubmittedJustBeforeItsTimeoutStaysForResponse() {
-		CompletableFuture<Optional<HeldLease>> first = request(1, LONG);
-		CompletableFuture<Optional<HeldLease>> second = request(1, SHORT);
+		CompletableFuture<Optional<LeaseState>> first = request(1, LONG);
+		CompletableFuture<Optional<LeaseState>> second = request(1, SHORT);
 		queueRequests();
 		first.cancel(false);
 		this.fixture.nextRelease().confirmed();
@@ -183,8 +183,8 @@ class SharedWaiterQueueTests {
 	@CsvSource({ "1, 0", "1, 1", "1, 3", READER + ", 1", READER + ", 3" })
 	void backlogTimesOutWhileStoreGrantsEarlierRequests(int limit, int timeoutSeconds) {
 		Duration timeout = Duration.ofSeconds(timeoutSeconds);
-		List<CompletableFuture<Optional<HeldLease>>> backlog = request(6 * MAX_REQUESTS, limit, timeout.plusMillis(1));
-		CompletableFuture<Optional<HeldLease>> last = request(limit, timeout);
+		List<CompletableFuture<Optional<LeaseState>>> backlog = request(6 * MAX_REQUESTS, limit, timeout.plusMillis(1));
+		CompletableFuture<Optional<LeaseState>> last = request(limit, timeout);
 		for (int round = 0; round < 4; round++) {
 			this.fixture.time.advance(Duration.ofMillis(800));
 			this.fixture.store.drain(StubLockStore.Acquire.class).forEach((request) -> request.granted(100));
@@ -196,7 +196,7 @@ class SharedWaiterQueueTests {
 	@Test
 	void backlogOfReadersDoesNotMakeReadLockAppearHeld() {
 		request(6 * MAX_REQUESTS, READER, LONG);
-		CompletableFuture<Optional<HeldLease>> attempt = request(READER, Duration.ZERO);
+		CompletableFuture<Optional<LeaseState>> attempt = request(READER, Duration.ZERO);
 		for (int round = 0; round < 4; round++) {
 			this.fixture.time.advance(Duration.ofMillis(800));
 			this.fixture.store.drain(StubLockStore.Acquire.class).forEach((request) -> request.granted(100));
@@ -207,7 +207,7 @@ class SharedWaiterQueueTests {
 	@Test
 	void backlogReportsOutageOneCommandTimeoutAfterLastResponse() {
 		request(1, 1, LONG);
-		List<CompletableFuture<Optional<HeldLease>>> backlog = request(10, 1, SHORT);
+		List<CompletableFuture<Optional<LeaseState>>> backlog = request(10, 1, SHORT);
 		this.fixture.time.advance(SHORT.dividedBy(2));
 		this.fixture.nextAcquire().granted(100);
 		this.fixture.time.advance(RegistryFixture.SETTINGS.commandTimeout());
@@ -229,10 +229,10 @@ class SharedWaiterQueueTests {
 	@Test
 	void timeoutDuringOutageReportsUnavailableStore() {
 		request(1, 1, LONG);
-		CompletableFuture<Optional<HeldLease>> local = request(1, Duration.ofSeconds(5));
+		CompletableFuture<Optional<LeaseState>> local = request(1, Duration.ofSeconds(5));
 		queueRequests();
 		this.fixture.disconnectFor(Duration.ofSeconds(4));
-		CompletableFuture<Optional<HeldLease>> attempt = request(1, Duration.ZERO);
+		CompletableFuture<Optional<LeaseState>> attempt = request(1, Duration.ZERO);
 		this.fixture.disconnectFor(Duration.ofSeconds(3));
 		assertFailed(List.of(local, attempt), LockStoreUnavailableException.class);
 	}
@@ -240,7 +240,7 @@ class SharedWaiterQueueTests {
 	@Test
 	void timeoutAfterOutageIsOrdinary() {
 		request(1, 1, LONG);
-		CompletableFuture<Optional<HeldLease>> local = request(1, SHORT);
+		CompletableFuture<Optional<LeaseState>> local = request(1, SHORT);
 		this.fixture.nextAcquire().timeOut();
 		this.fixture.time.advance(Duration.ofNanos(RegistrySettings.RETRY_DELAY_NANOS));
 		queueRequests();
@@ -250,7 +250,7 @@ class SharedWaiterQueueTests {
 
 	@Test
 	void allWaitersGiveUpTogetherAfterOutageOfOneTtl() {
-		List<CompletableFuture<Optional<HeldLease>>> waiters = request(100, 1, LONG);
+		List<CompletableFuture<Optional<LeaseState>>> waiters = request(100, 1, LONG);
 		this.fixture.store.available = false;
 		this.fixture.nextAcquire().timeOut();
 		this.fixture.disconnectFor(RegistryFixture.TTL.minus(SHORT));
@@ -262,14 +262,14 @@ class SharedWaiterQueueTests {
 
 	@Test
 	void deniedRequestFailsAllWaiters() {
-		List<CompletableFuture<Optional<HeldLease>>> waiters = request(100, 1, LONG);
+		List<CompletableFuture<Optional<LeaseState>>> waiters = request(100, 1, LONG);
 		this.fixture.nextAcquire().deny();
 		assertFailed(waiters, LockStoreUnavailableException.class);
 	}
 
 	@Test
 	void shutdownCancelsAllWaitersWithoutSubmittingAny() {
-		List<CompletableFuture<Optional<HeldLease>>> waiters = request(100, 1, LONG);
+		List<CompletableFuture<Optional<LeaseState>>> waiters = request(100, 1, LONG);
 		queueRequests();
 		this.fixture.registry.session("a").locks().rejectWaiters((waiter) -> true);
 		assertFailed(waiters, LockRegistryClosedException.class);
@@ -287,21 +287,21 @@ class SharedWaiterQueueTests {
 
 	@Test
 	void waitLimitOfShutdownAppliesToLocalWaiters() {
-		List<CompletableFuture<Optional<HeldLease>>> old = request(100, 1, LONG);
+		List<CompletableFuture<Optional<LeaseState>>> old = request(100, 1, LONG);
 		queueRequests();
 		this.fixture.time.advance(SHORT.multipliedBy(2));
-		CompletableFuture<Optional<HeldLease>> young = request(1, LONG);
+		CompletableFuture<Optional<LeaseState>> young = request(1, LONG);
 		this.fixture.registry.session("a").locks().limitWaits(SHORT.toNanos());
 		assertFailed(old, LockRegistryClosedException.class);
 		this.fixture.nextAcquire().granted(100);
 		assertThat(young).matches(this::isAcquired);
 	}
 
-	private CompletableFuture<Optional<HeldLease>> request(int limit, Duration timeout) {
+	private CompletableFuture<Optional<LeaseState>> request(int limit, Duration timeout) {
 		return SharedLeases.request(this.fixture.registry, limit, timeout);
 	}
 
-	private List<CompletableFuture<Optional<HeldLease>>> request(int count, int limit, Duration timeout) {
+	private List<CompletableFuture<Optional<LeaseState>>> request(int count, int limit, Duration timeout) {
 		return Stream.generate(() -> request(limit, timeout)).limit(count).toList();
 	}
 
@@ -323,11 +323,11 @@ class SharedWaiterQueueTests {
 		request.result().complete(new AcquireResult.Queued("writer", RegistryFixture.TTL, position, true));
 	}
 
-	private boolean isAcquired(CompletableFuture<Optional<HeldLease>> waiter) {
+	private boolean isAcquired(CompletableFuture<Optional<LeaseState>> waiter) {
 		return waiter.getNow(Optional.empty()).isPresent();
 	}
 
-	private void assertFailed(List<CompletableFuture<Optional<HeldLease>>> waiters, Class<? extends Throwable> type) {
+	private void assertFailed(List<CompletableFuture<Optional<LeaseState>>> waiters, Class<? extends Throwable> type) {
 		assertThat(waiters).allSatisfy((
 				waiter) -> assertThat(waiter).failsWithin(Duration.ZERO).withThrowableThat().withCauseInstanceOf(type));
 	}

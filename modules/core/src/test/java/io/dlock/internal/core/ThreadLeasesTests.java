@@ -22,7 +22,8 @@ class ThreadLeasesTests {
 				running.registry().obtain("item:" + i).lock();
 			}
 			LeaseHandle observed = spy(handle);
-			handle.lease().threadLeases().lock(observed, LockKind.LOCK);
+			((DefaultDistributedLock) running.registry().obtain("observed")).threadLeases()
+				.lock(observed, LockKind.LOCK);
 			clearInvocations(observed);
 			DistributedLock lock = running.registry().obtain("work");
 			for (int i = 0; i < 50; i++) {

@@ -8,7 +8,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-import io.dlock.internal.core.TransactionalLease;
+import io.dlock.internal.core.TransactionLeaseView;
 import io.dlock.internal.sql.SqlErrors;
 import io.dlock.internal.store.StoredText;
 import org.slf4j.LoggerFactory;
@@ -50,7 +50,7 @@ public final class GateHealth {
 	}
 
 	/** Returns for how long a session may be silent while it commits under leases. */
-	public static long idleSeconds(List<TransactionalLease> leases) {
+	public static long idleSeconds(List<TransactionLeaseView> leases) {
 		return leases.stream().mapToLong((lease) -> lease.ttl().plusMillis(999).toSeconds()).min().orElseThrow();
 	}
 

@@ -3,7 +3,7 @@ package io.dlock.internal.fence;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-import io.dlock.internal.fence.TransactionFence.Result;
+import io.dlock.internal.fence.Fence.Result;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

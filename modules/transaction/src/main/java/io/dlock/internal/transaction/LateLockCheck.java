@@ -8,7 +8,7 @@ import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
-import io.dlock.internal.core.TransactionalLease;
+import io.dlock.internal.core.TransactionLeaseView;
 import io.dlock.internal.fence.Snapshots;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -37,7 +37,7 @@ final class LateLockCheck {
 	private final FenceSelection fences;
 
 	/** For each entity manager's holder, the leases that its snapshot precedes. */
-	private final Map<Object, Map<TransactionalLease, RuntimeException>> inherited = Collections
+	private final Map<Object, Map<TransactionLeaseView, RuntimeException>> inherited = Collections
 		.synchronizedMap(new WeakHashMap<>());
 
 	private final Set<LateLockSite> loggedSites = ConcurrentHashMap.newKeySet();
@@ -61,7 +61,7 @@ final class LateLockCheck {
 	 * Checks new leases against the entity managers that are between two transactions.
 	 * The result matters only if one of them begins a transaction under these leases.
 	 */
-	void beforeUse(List<TransactionalLease> leases) {
+	void beforeUse(List<TransactionLeaseView> leases) {
 		if (JPA_PRESENT && this.policy != LateLockPolicy.ALLOW) {
 			LoadedEntities.forEachIdleConnection((factory, connection) -> {
 				RuntimeException rejection = Snapshots.checkNextTransaction(leases.getFirst().key(), factory,
@@ -76,11 +76,11 @@ final class LateLockCheck {
 	}
 
 	/** Rejects a transaction that would inherit a snapshot from before its leases. */
-	void beforeBegin(Object manager, TransactionExecution transaction, Set<TransactionalLease> leases,
+	void beforeBegin(Object manager, TransactionExecution transaction, Set<TransactionLeaseView> leases,
 			boolean afterCompletion) {
 		if (manager instanceof ResourceTransactionManager resources) {
 			Object holder = TransactionSynchronizationManager.getResource(resources.getResourceFactory());
-			Map<TransactionalLease, RuntimeException> late = (holder != null) ? this.inherited.get(holder) : null;
+			Map<TransactionLeaseView, RuntimeException> late = (holder != null) ? this.inherited.get(holder) : null;
 			if (late != null) {
 				leases.forEach((lease) -> report(transaction.getTransactionName(), lease.key(), late.get(lease),
 						afterCompletion));

@@ -27,6 +27,7 @@ final class TransactionSelector {
 
 	private final Set<String> excludedNames = ConcurrentHashMap.newKeySet();
 
+	@SuppressWarnings("ThreadLocalUsage") // Each binding has its own transactions.
 	private final ThreadLocal<@Nullable Declaration> declaration = new ThreadLocal<>();
 
 	void exclude(String transactionName) {

@@ -8,7 +8,7 @@ import io.dlock.DistributedLock;
 import io.dlock.Lease;
 import io.dlock.LockOptions;
 import io.dlock.StaleLockException;
-import io.dlock.internal.core.TransactionalLease;
+import io.dlock.internal.core.TransactionLeaseView;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -70,7 +70,7 @@ class LargeTransactionTests {
 			for (int i = 0; i < 20; i++) {
 				lockAndUnlock("item:" + i);
 			}
-			TransactionalLease observed = spy(this.binding.boundLeases("item:19").get(0));
+			TransactionLeaseView observed = spy(this.binding.boundLeases("item:19").get(0));
 			this.binding.bind(List.of(observed), (_) -> mock(Lease.class));
 			clearInvocations(observed);
 			inTransaction(propagation, () -> lockAndUnlock("work"));
@@ -83,7 +83,7 @@ class LargeTransactionTests {
 		try (Lease unrelated = this.locks.registry().obtain("unrelated").acquireAsync().join()) {
 			inTransaction(Propagation.REQUIRED, () -> {
 				lockAndUnlock("item");
-				TransactionalLease observed = spy(this.binding.boundLeases("item").get(0));
+				TransactionLeaseView observed = spy(this.binding.boundLeases("item").get(0));
 				this.binding.bind(List.of(observed), (_) -> mock(Lease.class));
 				unrelated.reportStaleToken(unrelated.fencingToken() + 1);
 				inTransaction(Propagation.NESTED, () -> lockAndUnlock("first"));
@@ -101,7 +101,7 @@ class LargeTransactionTests {
 			.obtain("lost", LockOptions.defaults().withUntilCommit(!owner.equals("thread")));
 		assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> inTransaction(Propagation.REQUIRED, () -> {
 			lockAndUnlock("item");
-			TransactionalLease observed = spy(this.binding.boundLeases("item").get(0));
+			TransactionLeaseView observed = spy(this.binding.boundLeases("item").get(0));
 			this.binding.bind(List.of(observed), (_) -> mock(Lease.class));
 			lock.lock();
 			if (owner.equals("transaction")) {

@@ -9,7 +9,7 @@ import java.util.stream.IntStream;
 
 import io.dlock.Lease;
 import io.dlock.StaleLockException;
-import io.dlock.internal.core.TransactionalLease;
+import io.dlock.internal.core.TransactionLeaseView;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -89,15 +89,15 @@ class LeaseRevalidationTests {
 
 	@Test
 	void largeCommitRequestsEachRevalidationOnlyOnce() {
-		List<TransactionalLease> leases = IntStream.range(0, 500).mapToObj((i) -> mockLease("item:" + i)).toList();
+		List<TransactionLeaseView> leases = IntStream.range(0, 500).mapToObj((i) -> mockLease("item:" + i)).toList();
 		this.binding.setThreadLeases(() -> leases, List::of, () -> 0);
 		this.transaction.executeWithoutResult((status) -> this.jdbc.update("INSERT INTO payment VALUES (1)"));
 		assertThat(payments()).isOne();
 		leases.forEach((lease) -> verify(lease).revalidate());
 	}
 
-	private static TransactionalLease mockLease(String key) {
-		TransactionalLease lease = mock(TransactionalLease.class);
+	private static TransactionLeaseView mockLease(String key) {
+		TransactionLeaseView lease = mock(TransactionLeaseView.class);
 		given(lease.key()).willReturn(key);
 		given(lease.revalidate()).willReturn(CompletableFuture.completedFuture(null));
 		return lease;

@@ -17,7 +17,7 @@ import io.dlock.StaleLockException;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.Operator;
-import io.dlock.internal.core.TransactionalLease;
+import io.dlock.internal.core.TransactionLeaseView;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import io.dlock.testing.ThreadPerTask;
 import org.awaitility.Awaitility;
@@ -249,7 +249,7 @@ class LostLockTests {
 				"Connection reset");
 		SpringTransactionBinding failing = spy(TestBindings.create(List::of, Duration.ofSeconds(1)));
 		willThrow(connectionFailure).given(failing)
-			.bind(argThat((List<TransactionalLease> leases) -> leases.getFirst().key().equals("b")), any());
+			.bind(argThat((List<TransactionLeaseView> leases) -> leases.getFirst().key().equals("b")), any());
 		JdbcTransactionManager manager = new JdbcTransactionManager(this.jdbc.getDataSource());
 		manager.addListener(failing);
 		try (InMemoryLocks separateLocks = new InMemoryLocks()) {

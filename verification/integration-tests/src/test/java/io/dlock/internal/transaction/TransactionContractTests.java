@@ -18,7 +18,7 @@ import io.dlock.LockOptions;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.Operator;
 import io.dlock.internal.core.PinnedLeases;
-import io.dlock.internal.core.TransactionalLease;
+import io.dlock.internal.core.TransactionLeaseView;
 import io.dlock.internal.transaction.TwoManagerApplication.Api;
 import io.dlock.internal.transaction.TwoManagerApplication.Hold;
 import io.dlock.internal.transaction.TwoManagerApplication.Steps;
@@ -198,7 +198,7 @@ class TransactionContractTests {
 		for (Shape shape : List.of(Shape.OWN_TRANSACTION, Shape.CALLERS_TRANSACTION, Shape.TRANSACTION_INSIDE)) {
 			CompletableFuture<Lease> reached = new CompletableFuture<>();
 			CompletableFuture<Void> call = start(shape.around(steps, steps.deposit().then(steps.hang(reached))));
-			TransactionalLease lease = PinnedLeases.unwrap(List.of(reached.join())).getFirst();
+			TransactionLeaseView lease = PinnedLeases.unwrap(List.of(reached.join())).getFirst();
 			forgetLock();
 			lease.revalidate().join(); // This stands for the next renewal.
 			assertThat(failureOf(call)).as(shape.name()).isInstanceOf(StaleLockException.class);

@@ -25,7 +25,7 @@ class BacklogTests extends TwoInstancesTestSupport {
 	@Test
 	void storeQueuesOnlyFirstReadersAndReleaseLetsAllOfThemHold() throws InterruptedException {
 		Lease writer = this.elsewhere.obtain("a").acquire();
-		List<CompletableFuture<Optional<HeldLease>>> readers = Stream
+		List<CompletableFuture<Optional<LeaseState>>> readers = Stream
 			.generate(() -> SharedLeases.request(this.registry, SharedLeases.READER, TIMEOUT))
 			.limit(100)
 			.toList();
@@ -43,10 +43,10 @@ class BacklogTests extends TwoInstancesTestSupport {
 		Callable<Void> caller = () -> {
 			for (int i = 0; i < 20; i++) {
 				ThreadLocalRandom random = ThreadLocalRandom.current();
-				CompletableFuture<Optional<HeldLease>> waiter = SharedLeases.request(this.registry,
+				CompletableFuture<Optional<LeaseState>> waiter = SharedLeases.request(this.registry,
 						random.nextInt(1, 4), Duration.ofMillis(random.nextInt(3)));
 				if (random.nextBoolean() || !waiter.cancel(false)) {
-					waiter.get().ifPresent(HeldLease::release);
+					waiter.get().ifPresent(LeaseState::release);
 				}
 			}
 			return null;

@@ -8,12 +8,17 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 
+import io.dlock.internal.sql.StoreDialect;
 import io.dlock.internal.sql.StoreDialect.StatementOption;
 
 /**
  * Executes the SQL with which the {@link TableCleaner} deletes expired rows.
  */
-record ExpiredRows(LockTable table) {
+record ExpiredRows(LockTable table, StoreConnection connection, StoreDialect dialect) {
+
+	ExpiredRows(LockTable table) {
+		this(table, table.connection, table.dialect);
+	}
 
 	/**
 	 * Returns the next range of a scan. Only the primary key can limit the rows that a
@@ -22,10 +27,10 @@ record ExpiredRows(LockTable table) {
 	 */
 	Range nextRange(String after, int rows) throws SQLException {
 		String sql = "SELECT MAX(id), COUNT(*) FROM (SELECT id FROM %s WHERE %s) ids".formatted(this.table.name,
-				this.table.dialect.limit("id > ? ORDER BY id", rows));
+				this.dialect.limit("id > ? ORDER BY id", rows));
 		// H2's Oracle mode treats an empty string as NULL. A space also precedes all IDs.
 		String start = after.isEmpty() ? " " : after;
-		try (Statement statement = this.table.connection.execute(sql, List.of(start));
+		try (Statement statement = this.connection.execute(sql, List.of(start));
 				ResultSet row = statement.getResultSet()) {
 			row.next();
 			return new Range(start, Objects.requireNonNullElse(row.getString(1), start), row.getInt(2) < rows);
@@ -36,14 +41,14 @@ record ExpiredRows(LockTable table) {
 	List<String> find(Range range) throws SQLException {
 		Instant now = this.table.readClock();
 		String query = "SELECT id FROM " + this.table.name + " WHERE ";
-		List<String> ids = this.table.connection.readStrings(query + "id > ? AND id <= ? AND delete_after < ?",
+		List<String> ids = this.connection.readStrings(query + "id > ? AND id <= ? AND delete_after < ?",
 				List.of(range.after(), range.end(), now));
 		if (ids.isEmpty()) {
 			return ids;
 		}
 		// In MySQL, a locking query for the range would also lock the rows of held locks.
 		String unlocked = "id IN " + LockTable.placeholders(ids.size()) + " FOR UPDATE SKIP LOCKED";
-		return this.table.connection.readStrings(query + unlocked, ids);
+		return this.connection.readStrings(query + unlocked, ids);
 	}
 
 	/** Deletes the rows that are still expired, and their rows in the fence table. */
@@ -52,11 +57,11 @@ record ExpiredRows(LockTable table) {
 			return;
 		}
 		Instant now = this.table.readClock();
-		deleteBefore(this.table.dialect.deleteFrom(this.table.name, this.table.index), "delete_after < ?", now, ids);
+		deleteBefore(this.dialect.deleteFrom(this.table.name, this.table.index), "delete_after < ?", now, ids);
 		// A lock that was acquired again in the meantime keeps its fence row.
 		String lockDeleted = "NOT EXISTS (SELECT 1 FROM %s used WHERE used.id = %s.id)".formatted(this.table.name,
 				fence);
-		deleteBefore(this.table.dialect.deleteFrom(fence, this.table.fenceIndex), "token < ? AND " + lockDeleted,
+		deleteBefore(this.dialect.deleteFrom(fence, this.table.fenceIndex), "token < ? AND " + lockDeleted,
 				this.table.lastReadMicros(), ids);
 	}
 
@@ -64,7 +69,7 @@ record ExpiredRows(LockTable table) {
 			throws SQLException {
 		List<Object> values = new ArrayList<>(ids);
 		values.addFirst(cutoff);
-		this.table.connection.update(StatementOption.MAY_BLOCK,
+		this.connection.update(StatementOption.MAY_BLOCK,
 				deleteFrom + " WHERE " + condition + " AND id IN " + LockTable.placeholders(ids.size()), values);
 	}
 

@@ -31,7 +31,7 @@ final class StoreConnection implements Query, AutoCloseable {
 	final StoreDialect dialect;
 
 	/** The settings of the data source before the connection was opened, if known. */
-	@Nullable Object settings;
+	final @Nullable Object settings;
 
 	/** Identifies this instance's statements for {@link ServerDiagnostics}. */
 	final String statementComment;
@@ -45,13 +45,14 @@ final class StoreConnection implements Query, AutoCloseable {
 	 * Takes ownership of a connection, and initializes its session.
 	 * @param instanceId labels the session, for example in {@code pg_stat_activity}
 	 */
-	StoreConnection(Connection jdbc, String instanceId) throws SQLException {
+	StoreConnection(Connection jdbc, String instanceId, @Nullable Object settings) throws SQLException {
 		if (!(Dialect.of(jdbc) instanceof StoreDialect storeDialect)) {
 			throw new IllegalStateException(
 					"Unsupported database '%s'. Locks can be stored in PostgreSQL, MySQL, MariaDB, H2 or Redis"
 						.formatted(jdbc.getMetaData().getDatabaseProductName()));
 		}
 		this.jdbc = jdbc;
+		this.settings = settings;
 		this.dialect = storeDialect;
 		this.statementComment = storeDialect.initializeSession(instanceId, jdbc);
 	}

@@ -484,7 +484,7 @@ class ConnectionReplacementTests {
 		void privilegedUserDoesNotConnectToAReplica() throws SQLException {
 			this.second.execute("SET GLOBAL read_only = ON");
 			try (Connection connection = this.second.connect()) {
-				assertThatException().isThrownBy(() -> new StoreConnection(connection, "app"))
+				assertThatException().isThrownBy(() -> new StoreConnection(connection, "app", null))
 					.withMessageContaining("read_only");
 			}
 			finally {
@@ -499,7 +499,7 @@ class ConnectionReplacementTests {
 						+ "?allowPublicKeyRetrieval=true";
 				Throwable failure = catchThrowable(() -> {
 					try (Connection connection = DriverManager.getConnection(url, user, password)) {
-						new StoreConnection(connection, "app").close();
+						new StoreConnection(connection, "app", null).close();
 					}
 				});
 				assertThat(failure).as("%s with the driver of %s", user, driver)

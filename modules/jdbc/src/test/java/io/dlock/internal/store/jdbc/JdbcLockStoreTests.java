@@ -273,7 +273,7 @@ class JdbcLockStoreTests {
 			StoreClient four = start("app:safe", new JdbcLockStore(JdbcStoreFixture.settings(safe, LONG_TTL)));
 			AcquireResult.Granted granted = four.acquire(KEY, 1, LONG_TTL);
 			assertThat(four.renew(four.renewal(KEY, 1, granted, LONG_TTL))).isEqualTo(new RenewResult.Renewed());
-			try (StoreConnection session = new StoreConnection(safe.getConnection(), "app:four")) {
+			try (StoreConnection session = new StoreConnection(safe.getConnection(), "app:four", null)) {
 				cleanUp(session);
 			}
 			assertThat(this.store.database.update("DELETE FROM dlock_fence")).as("remaining fence rows").isZero();
@@ -288,7 +288,7 @@ class JdbcLockStoreTests {
 		}
 
 		StoreConnection openSession() throws SQLException {
-			return new StoreConnection(this.store.pool.getConnection(), "app:four");
+			return new StoreConnection(this.store.pool.getConnection(), "app:four", null);
 		}
 
 		int cleanUp(StoreConnection session) throws SQLException {
@@ -597,7 +597,7 @@ class JdbcLockStoreTests {
 			CompletableFuture<Void> abandoned = CompletableFuture
 				.runAsync(() -> SERVER.execute("SELECT SLEEP(3) /* dlock app:four */"), ThreadPerTask.EXECUTOR);
 			try (StoreConnection connection = new StoreConnection(this.store.database.getDataSource().getConnection(),
-					"app:four")) {
+					"app:four", null)) {
 				ServerDiagnostics server = new ServerDiagnostics(connection, "dlock_locks", new RecordingListener());
 				await().untilAsserted(
 						() -> assertThatThrownBy(server::assertNoAbandonedStatement).hasMessageContaining("sleep"));
@@ -690,7 +690,7 @@ class JdbcLockStoreTests {
 			SERVER.execute("CREATE DATABASE growing");
 			DataSource source = new DriverManagerDataSource(SERVER.url().replace("/postgres", "/growing"), "dlock", "");
 			SchemaScripts.run(source);
-			try (StoreConnection session = new StoreConnection(source.getConnection(), "app:three")) {
+			try (StoreConnection session = new StoreConnection(source.getConnection(), "app:three", null)) {
 				LockTable table = new LockTable(session, "dlock_locks");
 				JdbcTemplate jdbc = new JdbcTemplate(new SingleConnectionDataSource(session.jdbc, true));
 				List<String> keys = List.of("a", "b", "c", "d", "e", "f");

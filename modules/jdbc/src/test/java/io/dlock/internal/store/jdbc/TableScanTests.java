@@ -54,7 +54,7 @@ class TableScanTests {
 		SchemaScripts.run(this.dataSource);
 		this.database.update("INSERT INTO dlock_locks (id, name, version, delete_after)"
 				+ " SELECT 10000 + x, x, x, '2999-01-01' FROM SYSTEM_RANGE(1, ?)", ROWS);
-		this.table = new LockTable(spy(new StoreConnection(connection, "app:one")), "dlock_locks");
+		this.table = new LockTable(spy(new StoreConnection(connection, "app:one", null)), "dlock_locks");
 		doAnswer((call) -> {
 			try (Statement statement = this.table.connection.execute(call.getArgument(0),
 					"EXPLAIN ANALYZE " + call.getArgument(1), call.getArgument(2));

@@ -12,7 +12,7 @@ import java.util.function.Supplier;
 import io.dlock.Lease;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.PinnedLeases;
-import io.dlock.internal.core.TransactionalLease;
+import io.dlock.internal.core.TransactionLeaseView;
 import io.dlock.internal.fence.GateHealth;
 import io.dlock.internal.transaction.CommitVerifier;
 import io.r2dbc.spi.Connection;
@@ -158,7 +158,7 @@ final class R2dbcTransaction {
 	 * Adds a lease that has been acquired in this transaction.
 	 * @throws IllegalStateException if the transaction's snapshot may precede the lock
 	 */
-	void join(TransactionalLease lease, List<Lease> entered) {
+	void join(TransactionLeaseView lease, List<Lease> entered) {
 		TransactionDefinition current = this.definition;
 		if (current == null || !this.check.add(lease)) {
 			return;
@@ -237,7 +237,7 @@ final class R2dbcTransaction {
 
 	private Mono<Void> fence() {
 		// A transaction can outlive the call that has begun it, and thus its locks.
-		List<TransactionalLease> leases = this.check.leases().stream().filter(Lease::isValid).toList();
+		List<TransactionLeaseView> leases = this.check.leases().stream().filter(Lease::isValid).toList();
 		return this.gate.lock(leases)
 			.then(Mono.fromFuture(() -> PinnedLeases.onEventThread(this.verifier.revalidate(leases), leases), true));
 	}

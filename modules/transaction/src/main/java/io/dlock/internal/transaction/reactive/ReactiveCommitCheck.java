@@ -8,7 +8,7 @@ import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
-import io.dlock.internal.core.TransactionalLease;
+import io.dlock.internal.core.TransactionLeaseView;
 import io.dlock.internal.transaction.CommitVerifier;
 import org.jspecify.annotations.Nullable;
 
@@ -25,14 +25,14 @@ final class ReactiveCommitCheck {
 	private static final Set<ReactiveCommitCheck> running = Collections
 		.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
 
-	private final Map<String, TransactionalLease> leasesByKey = new ConcurrentHashMap<>();
+	private final Map<String, TransactionLeaseView> leasesByKey = new ConcurrentHashMap<>();
 
 	private volatile @Nullable RuntimeException rejection;
 
 	private volatile boolean passed;
 
 	/** Returns whether a lost lease has transactions, of which none can commit. */
-	static boolean rollsBack(TransactionalLease lost) {
+	static boolean rollsBack(TransactionLeaseView lost) {
 		List<ReactiveCommitCheck> checks = Stream.of(running.toArray(new ReactiveCommitCheck[0]))
 			.filter((check) -> lost.equals(check.leasesByKey.get(lost.key())))
 			.toList();
@@ -40,8 +40,8 @@ final class ReactiveCommitCheck {
 	}
 
 	/** Returns whether the lease is new. It replaces only one that has been released. */
-	boolean add(TransactionalLease lease) {
-		TransactionalLease known = this.leasesByKey.get(lease.key());
+	boolean add(TransactionLeaseView lease) {
+		TransactionLeaseView known = this.leasesByKey.get(lease.key());
 		if (known != null && (known.isValid() || known.lossException() != null)) {
 			return false;
 		}
@@ -50,7 +50,7 @@ final class ReactiveCommitCheck {
 		return true;
 	}
 
-	List<TransactionalLease> leases() {
+	List<TransactionLeaseView> leases() {
 		return List.copyOf(this.leasesByKey.values());
 	}
 

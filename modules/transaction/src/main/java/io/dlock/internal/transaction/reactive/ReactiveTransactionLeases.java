@@ -19,7 +19,7 @@ import io.dlock.LockLostException;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.PinnedLeases;
-import io.dlock.internal.core.TransactionalLease;
+import io.dlock.internal.core.TransactionLeaseView;
 import io.dlock.internal.transaction.CommitVerifier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
@@ -197,7 +197,7 @@ public final class ReactiveTransactionLeases implements TransactionSynchronizati
 		if (failure instanceof StaleLockException || (own != null && own.check.hasPassed())) {
 			return failure;
 		}
-		for (TransactionalLease lease : PinnedLeases.unwrap(leases)) {
+		for (TransactionLeaseView lease : PinnedLeases.unwrap(leases)) {
 			LockLostException loss = lease.lossException();
 			if (loss != null && ReactiveCommitCheck.rollsBack(lease)) {
 				StaleLockException rejection = CommitVerifier.toRetryable(loss);

@@ -289,7 +289,7 @@ class SchemaInitializationTests {
 		@MethodSource("soundTables")
 		void soundTableIsUsable(String regex, String replacement) throws Exception {
 			assertThat(createTables("dlock_", regex, replacement)).isTrue();
-			try (StoreConnection session = new StoreConnection(this.dataSource.getConnection(), "app:one");
+			try (StoreConnection session = new StoreConnection(this.dataSource.getConnection(), "app:one", null);
 					Connection other = this.server.connect()) {
 				LockTable table = new LockTable(session, "dlock_locks");
 				new SchemaVerifier(settings(this.dataSource, SchemaInitializationMode.NEVER), table,
@@ -436,7 +436,7 @@ class SchemaInitializationTests {
 			TimeZone original = TimeZone.getDefault();
 			TimeZone.setDefault(TimeZone.getTimeZone("Europe/Berlin"));
 			try (Connection connection = this.dataSource.getConnection();
-					StoreConnection session = new StoreConnection(connection, "app:one")) {
+					StoreConnection session = new StoreConnection(connection, "app:one", null)) {
 				LockTable table = new LockTable(session, "dlock_locks");
 				session.execute(StatementOption.NONE, setTimeZone(), List.of()).close();
 				LockRow missing = table.read(List.of("stock")).get("stock");
@@ -453,7 +453,7 @@ class SchemaInitializationTests {
 		}
 
 		private static void initialize(DataSource dataSource, SchemaInitializationMode mode) throws SQLException {
-			try (StoreConnection session = new StoreConnection(dataSource.getConnection(), "app:one")) {
+			try (StoreConnection session = new StoreConnection(dataSource.getConnection(), "app:one", null)) {
 				LockTable table = new LockTable(session, "dlock_locks");
 				new SchemaVerifier(settings(dataSource, mode), table, new TableValidator(Runnable::run)).verify();
 			}

@@ -69,7 +69,8 @@ final class BlockingInstance extends Instance {
 
 	@Override
 	boolean usesConnection(Manager database) {
-		return pool(database).getHikariPoolMXBean() instanceof HikariPoolMXBean pool && pool.getActiveConnections() > 0;
+		HikariPoolMXBean pool = pool(database).getHikariPoolMXBean();
+		return pool != null && pool.getActiveConnections() > 0;
 	}
 
 	private HikariDataSource pool(Manager database) {

@@ -12,7 +12,6 @@ import io.dlock.LockException;
 import io.dlock.StaleLockException;
 import io.dlock.internal.transaction.comparison.Step.Api;
 import io.dlock.internal.transaction.comparison.Step.Block;
-import io.dlock.internal.transaction.comparison.Step.Callback;
 import io.dlock.internal.transaction.comparison.Step.Catch;
 import io.dlock.internal.transaction.comparison.Step.Deposit;
 import io.dlock.internal.transaction.comparison.Step.Fail;
@@ -21,6 +20,7 @@ import io.dlock.internal.transaction.comparison.Step.LockedTransaction;
 import io.dlock.internal.transaction.comparison.Step.Mail;
 import io.dlock.internal.transaction.comparison.Step.Manager;
 import io.dlock.internal.transaction.comparison.Step.Phase;
+import io.dlock.internal.transaction.comparison.Step.Postpone;
 import io.dlock.internal.transaction.comparison.Step.Read;
 import io.dlock.internal.transaction.comparison.Step.Transaction;
 import io.dlock.internal.transaction.comparison.Step.Write;
@@ -95,7 +95,7 @@ final class Interpreter {
 				Runnable body = () -> execute(path, steps);
 				switch (construct) {
 					case Catch _ -> catchException(path, body);
-					case Callback(Phase phase) -> postpone(path, phase, body);
+					case Postpone(Phase phase) -> postpone(path, phase, body);
 					case Lock lock -> lock(path, lock, body);
 					case LockedTransaction method -> callLocked(path, method, body);
 					case Transaction transaction -> transact(path, transaction, body);

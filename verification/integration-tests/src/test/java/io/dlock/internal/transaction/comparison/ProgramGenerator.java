@@ -7,7 +7,6 @@ import java.util.stream.Stream;
 
 import io.dlock.internal.transaction.comparison.Step.Api;
 import io.dlock.internal.transaction.comparison.Step.Block;
-import io.dlock.internal.transaction.comparison.Step.Callback;
 import io.dlock.internal.transaction.comparison.Step.Catch;
 import io.dlock.internal.transaction.comparison.Step.Construct;
 import io.dlock.internal.transaction.comparison.Step.Deposit;
@@ -17,6 +16,7 @@ import io.dlock.internal.transaction.comparison.Step.LockedTransaction;
 import io.dlock.internal.transaction.comparison.Step.Mail;
 import io.dlock.internal.transaction.comparison.Step.Manager;
 import io.dlock.internal.transaction.comparison.Step.Phase;
+import io.dlock.internal.transaction.comparison.Step.Postpone;
 import io.dlock.internal.transaction.comparison.Step.Read;
 import io.dlock.internal.transaction.comparison.Step.Transaction;
 import io.dlock.internal.transaction.comparison.Step.Write;
@@ -77,7 +77,7 @@ final class ProgramGenerator {
 			construct = new Catch();
 		}
 		else {
-			construct = new Callback(chance(40) ? Phase.AFTER_COMMIT_LISTENER : pick(List.of(Phase.values())));
+			construct = new Postpone(chance(40) ? Phase.AFTER_COMMIT_LISTENER : pick(List.of(Phase.values())));
 		}
 		return block(construct, current, keys, depth + 1);
 	}
@@ -93,8 +93,8 @@ final class ProgramGenerator {
 			available.removeAll(held);
 		}
 		// A callback is the start of other work, and does not count as a level.
-		int bodyDepth = (construct instanceof Callback && depth == 2 && chance(90)) ? 1 : depth;
-		int late = (construct instanceof Callback(Phase phase) && phase != Phase.BEFORE_COMMIT) ? 1 : 0;
+		int bodyDepth = (construct instanceof Postpone && depth == 2 && chance(90)) ? 1 : depth;
+		int late = (construct instanceof Postpone(Phase phase) && phase != Phase.BEFORE_COMMIT) ? 1 : 0;
 		this.lateCallbacks += late;
 		List<Step> body = Stream.generate(() -> step(current, available, bodyDepth))
 			.limit(this.random.nextInt(1, 4))

@@ -58,7 +58,7 @@ sealed interface Step {
 	}
 
 	/** Postpones the body, or runs it immediately if there is no transaction. */
-	record Callback(Phase phase) implements Construct {
+	record Postpone(Phase phase) implements Construct {
 	}
 
 	/** A transaction manager. The first two have a database each. */

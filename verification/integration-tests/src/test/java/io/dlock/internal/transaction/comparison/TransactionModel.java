@@ -33,7 +33,9 @@ final class TransactionModel {
 
 	/** Returns whether two threads could deadlock if all locks were row locks. */
 	static boolean canDeadlock(TransactionModel first, TransactionModel second) {
-		return first.waits.stream().anyMatch((wait) -> second.waits.contains(new Wait(wait.requested, wait.held)));
+		return first.waits.stream()
+			.anyMatch((wait) -> second.waits
+				.contains(new Wait(/* held= */ wait.requested, /* requested= */ wait.held)));
 	}
 
 	@Nullable Physical current(Manager manager) {

@@ -33,7 +33,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests for transactions that begin under a lease that their thread has acquired but not
  * entered.
  */
-class AcquiredLeaseTests {
+class UnenteredHandleTests {
 
 	private final InMemoryLocks testLocks = new InMemoryLocks();
 
@@ -94,12 +94,12 @@ class AcquiredLeaseTests {
 	void lostLeaseRejectsTransactionsWhileItIsOpen() throws InterruptedException {
 		try (Lease lease = this.lock.acquire()) {
 			this.testLocks.expire("work");
-			assertRejected(AcquiredLeaseTests::doNothing);
+			assertRejected(UnenteredHandleTests::doNothing);
 			this.testLocks.advance(Duration.ofHours(1));
-			assertRejected(AcquiredLeaseTests::doNothing);
+			assertRejected(UnenteredHandleTests::doNothing);
 			assertThat(lease.isValid()).isFalse();
 		}
-		assertCommitted(AcquiredLeaseTests::doNothing);
+		assertCommitted(UnenteredHandleTests::doNothing);
 	}
 
 	@Test
@@ -108,11 +108,11 @@ class AcquiredLeaseTests {
 		this.locks.setUnitOfWorkResolver((onEnd) -> request.get());
 		try (Lease lease = this.lock.acquire()) {
 			this.testLocks.expire("work");
-			assertRejected(AcquiredLeaseTests::doNothing);
+			assertRejected(UnenteredHandleTests::doNothing);
 			this.testLocks.advance(Duration.ofMinutes(1));
-			assertRejected(AcquiredLeaseTests::doNothing);
+			assertRejected(UnenteredHandleTests::doNothing);
 			request.set("second");
-			assertCommitted(AcquiredLeaseTests::doNothing);
+			assertCommitted(UnenteredHandleTests::doNothing);
 			assertThat(lease.isValid()).isFalse();
 		}
 	}
@@ -122,7 +122,7 @@ class AcquiredLeaseTests {
 		try (Lease lost = this.lock.acquire()) {
 			this.testLocks.takeOver("work");
 			assertThat(this.lock.tryAcquire()).isEmpty();
-			assertCommitted(AcquiredLeaseTests::doNothing);
+			assertCommitted(UnenteredHandleTests::doNothing);
 			assertThat(lost.isValid()).isFalse();
 		}
 	}
@@ -132,7 +132,7 @@ class AcquiredLeaseTests {
 		try (Lease lost = this.lock.acquire()) {
 			this.testLocks.expire("work");
 			this.testLocks.reset();
-			assertCommitted(AcquiredLeaseTests::doNothing);
+			assertCommitted(UnenteredHandleTests::doNothing);
 			assertThat(lost.isValid()).isFalse();
 		}
 	}
@@ -161,11 +161,11 @@ class AcquiredLeaseTests {
 			@Override
 			public void beforeCommit(TransactionExecution transaction) {
 				onOtherThread(lease::close);
-				assertThat(AcquiredLeaseTests.this.locks.holder("work")).isPresent();
+				assertThat(UnenteredHandleTests.this.locks.holder("work")).isPresent();
 			}
 
 		});
-		assertCommitted(AcquiredLeaseTests::doNothing);
+		assertCommitted(UnenteredHandleTests::doNothing);
 		assertThat(this.locks.holder("work")).isEmpty();
 	}
 

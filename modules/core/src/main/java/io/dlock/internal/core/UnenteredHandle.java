@@ -13,18 +13,18 @@ import org.jspecify.annotations.Nullable;
  * it neither makes the lock reentrant nor keeps it, because the thread may have passed
  * the lease to another one, which can close it at any time. This class is thread-safe.
  */
-public final class AcquiredLease {
+public final class UnenteredHandle {
 
 	private final LeaseHandle.Registration registration;
 
 	private final @Nullable Object unitOfWork;
 
-	AcquiredLease(LeaseHandle.Registration registration, @Nullable Object unitOfWork) {
+	UnenteredHandle(LeaseHandle.Registration registration, @Nullable Object unitOfWork) {
 		this.registration = registration;
 		this.unitOfWork = unitOfWork;
 	}
 
-	public TransactionalLease lease() {
+	public TransactionLeaseView lease() {
 		return this.registration.lease();
 	}
 
@@ -34,9 +34,9 @@ public final class AcquiredLease {
 	 * @param required the set to which the pinned leases are added
 	 * @return the handles, which the caller must release
 	 */
-	public static List<Lease> pinAll(List<AcquiredLease> leases, Set<TransactionalLease> required) {
+	public static List<Lease> pinAll(List<UnenteredHandle> leases, Set<TransactionLeaseView> required) {
 		List<Lease> handles = new ArrayList<>();
-		for (AcquiredLease acquired : leases) {
+		for (UnenteredHandle acquired : leases) {
 			LeaseHandle handle = acquired.hasEnded() ? null : LeaseHandle.share(acquired.registration.lease());
 			if (handle != null) {
 				handle.detachFromThread();

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
@@ -43,9 +44,9 @@ import org.slf4j.LoggerFactory;
  * last one to be closed releases it. A lease publishes its own events, unless it belongs
  * to a leader's {@link Term}.
  */
-final class HeldLease implements TransactionalLease {
+final class LeaseState implements TransactionLeaseView {
 
-	private static final Logger logger = LoggerFactory.getLogger(HeldLease.class);
+	private static final Logger logger = LoggerFactory.getLogger(LeaseState.class);
 
 	/**
 	 * The exclusive upper bound for tokens. They follow the time in microseconds, which
@@ -126,7 +127,7 @@ final class HeldLease implements TransactionalLease {
 	/** Completes at the next renewal or the end. Guarded by the state machine. */
 	private @Nullable CompletableFuture<Void> awaitedRenewal;
 
-	HeldLease(LockStateMachine stateMachine, Grant grant, Waiter waiter, Timer timer, EventPublisher events,
+	LeaseState(LockStateMachine stateMachine, Grant grant, Waiter waiter, Timer timer, EventPublisher events,
 			ThreadLeases threadLeases) {
 		this.stateMachine = stateMachine;
 		this.timer = timer;
@@ -178,9 +179,40 @@ final class HeldLease implements TransactionalLease {
 		return this.acquiredBy;
 	}
 
-	/** Returns the reentrancy state of this lease's registry. */
-	ThreadLeases threadLeases() {
-		return this.threadLeases;
+	// What this lease means to the current thread. See the methods of ThreadLeases.
+
+	@SuppressWarnings("ReferenceEquality") // Each registry has one instance.
+	boolean belongsTo(ThreadLeases registry) {
+		return this.threadLeases == registry;
+	}
+
+	ThreadLeases.Scope enter() {
+		return this.threadLeases.enter(this);
+	}
+
+	<T, E extends Throwable> T runCallback(LockedCallable<T, E> work) throws E {
+		return this.threadLeases.runCallback(work);
+	}
+
+	Set<LeaseHandle.Registration> handlesOfCurrentThread() {
+		return this.threadLeases.ownedHandles();
+	}
+
+	void bindToTransaction() {
+		this.threadLeases.bind(this, this.definition);
+	}
+
+	/** Joins the current transaction together with the other leases of a group. */
+	void joinTransaction(List<LeaseState> group, LeaseDefinition requested) {
+		this.threadLeases.join(group, requested);
+	}
+
+	@Nullable Runnable protectTransactions(LeaseHandle.Registration registration) {
+		return this.threadLeases.protectTransactions(registration);
+	}
+
+	void countLoss() {
+		this.threadLeases.onLeaseLost();
 	}
 
 	@Override

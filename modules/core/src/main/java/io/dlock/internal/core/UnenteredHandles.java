@@ -9,14 +9,14 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks the {@link AcquiredLease acquired leases} of each thread. A lease stops
+ * Tracks the {@link UnenteredHandle acquired leases} of each thread. A lease stops
  * protecting its thread's transactions when it is closed, or when the unit of work that
  * acquired it ends. A lost lease also stops when the thread requests its key again, or
  * when its handle has been garbage collected.
  * <p>
  * This class is thread-safe.
  */
-final class AcquiredLeases {
+final class UnenteredHandles {
 
 	private final Supplier<@Nullable Object> currentUnitOfWork;
 
@@ -25,7 +25,7 @@ final class AcquiredLeases {
 	/** Whether the application uses transactions. Otherwise, nothing is tracked. */
 	private volatile boolean enabled;
 
-	AcquiredLeases(Supplier<@Nullable Object> currentUnitOfWork) {
+	UnenteredHandles(Supplier<@Nullable Object> currentUnitOfWork) {
 		this.currentUnitOfWork = currentUnitOfWork;
 	}
 
@@ -42,7 +42,7 @@ final class AcquiredLeases {
 			return null;
 		}
 		Object unitOfWork = this.currentUnitOfWork.get();
-		AcquiredLease lease = new AcquiredLease(registration, unitOfWork);
+		UnenteredHandle lease = new UnenteredHandle(registration, unitOfWork);
 		OfThread leases = this.threads.get();
 		leases.add(lease);
 		return () -> leases.remove(lease);
@@ -61,15 +61,15 @@ final class AcquiredLeases {
 	}
 
 	/** Returns the leases that protect a transaction that this thread is beginning. */
-	List<AcquiredLease> forNewTransaction() {
+	List<UnenteredHandle> forNewTransaction() {
 		OfThread leases = this.threads.get();
-		List<AcquiredLease> all = leases.all();
+		List<UnenteredHandle> all = leases.all();
 		if (all.isEmpty()) {
 			return all;
 		}
 		Object unitOfWork = this.currentUnitOfWork.get();
-		List<AcquiredLease> protecting = new ArrayList<>();
-		for (AcquiredLease acquired : all) {
+		List<UnenteredHandle> protecting = new ArrayList<>();
+		for (UnenteredHandle acquired : all) {
 			boolean outsideUnitOfWork = acquired.unitOfWork() != null && !acquired.unitOfWork().equals(unitOfWork);
 			if (acquired.hasEnded() || (outsideUnitOfWork && unitOfWork != null)) {
 				leases.remove(acquired);
@@ -85,27 +85,27 @@ final class AcquiredLeases {
 	private static final class OfThread {
 
 		/** The leases of each key. No list is empty. Guarded by {@code this}. */
-		private final Map<String, List<AcquiredLease>> byKey = new LinkedHashMap<>();
+		private final Map<String, List<UnenteredHandle>> byKey = new LinkedHashMap<>();
 
-		synchronized void add(AcquiredLease acquired) {
+		synchronized void add(UnenteredHandle acquired) {
 			this.byKey.computeIfAbsent(acquired.lease().key(), (key) -> new ArrayList<>(1)).add(acquired);
 		}
 
-		synchronized void remove(AcquiredLease acquired) {
-			List<AcquiredLease> leases = this.byKey.get(acquired.lease().key());
+		synchronized void remove(UnenteredHandle acquired) {
+			List<UnenteredHandle> leases = this.byKey.get(acquired.lease().key());
 			if (leases != null && leases.remove(acquired) && leases.isEmpty()) {
 				this.byKey.remove(acquired.lease().key());
 			}
 		}
 
 		synchronized void removeLost(String key) {
-			List<AcquiredLease> leases = this.byKey.get(key);
+			List<UnenteredHandle> leases = this.byKey.get(key);
 			if (leases != null && leases.removeIf((acquired) -> !acquired.lease().isValid()) && leases.isEmpty()) {
 				this.byKey.remove(key);
 			}
 		}
 
-		synchronized List<AcquiredLease> all() {
+		synchronized List<UnenteredHandle> all() {
 			return this.byKey.isEmpty() ? List.of() : this.byKey.values().stream().flatMap(List::stream).toList();
 		}
 

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * however many handles it has, so instances are compared by identity. A transaction
  * closes the handle that it was given, never this lease.
  */
-public interface TransactionalLease extends Lease {
+public interface TransactionLeaseView extends Lease {
 
 	/** Returns how long the lock outlasts a holder that has vanished, at most. */
 	Duration ttl();
