@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
 import io.dlock.internal.actuate.LockScanCache.Scan;
@@ -30,11 +31,29 @@ class LockScanCacheTests {
 			advance(durationMillis);
 			return CompletableFuture.completedFuture(new LockListing(List.of(), complete));
 		}, this.nanoTime::get);
-		Scan first = cache.get();
+		cache.get();
+		advance(10_000);
+		Scan second = cache.get();
 		advance(reuseMillis - durationMillis - 1);
-		assertThat(cache.get()).isSameAs(first);
+		assertThat(cache.get()).isSameAs(second);
 		advance(1);
-		assertThat(cache.get()).isNotSameAs(first);
+		assertThat(cache.get()).isNotSameAs(second);
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "0, true", "0, false", "2, true", "2, false" })
+	void oneSlowScanDoesNotDelayTheNext(int slowIndex, boolean slowScanIsComplete) {
+		AtomicInteger scans = new AtomicInteger();
+		LockScanCache cache = new LockScanCache(() -> {
+			boolean slow = scans.getAndIncrement() == slowIndex;
+			advance(slow ? 400 : 1);
+			return CompletableFuture.completedFuture(new LockListing(List.of(), !slow || slowScanIsComplete));
+		}, this.nanoTime::get);
+		for (int refresh = 1; refresh <= 5; refresh++) {
+			cache.get();
+			assertThat(scans).hasValue(refresh);
+			advance(600);
+		}
 	}
 
 	@Test
