@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicReference;
@@ -27,6 +28,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
+import org.openqa.selenium.Rectangle;
 
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.builder.SpringApplicationBuilder;
@@ -77,6 +79,25 @@ class DashboardBrowserTests extends DashboardTestSupport {
 		await(() -> text("#locks .local").contains("this instance"));
 		next.close();
 		awaitRows();
+	}
+
+	@Test
+	void keyAndButtonHaveRoomOnNarrowScreen() {
+		open();
+		hold("monthlySettlementRun", "web-1");
+		browser.executeCdpCommand("Emulation.setDeviceMetricsOverride",
+				Map.of("width", 320, "height", 800, "deviceScaleFactor", 1, "mobile", false));
+		try {
+			awaitRows("monthlySettlementRun");
+			Rectangle holder = browser.findElement(By.cssSelector("#locks .id")).getRect();
+			Rectangle key = browser.findElement(By.cssSelector("#locks .key")).getRect();
+			Rectangle button = browser.findElement(By.cssSelector("#locks button")).getRect();
+			assertThat(key.height).as("height of a key on one line").isLessThan(holder.height * 3 / 2);
+			assertThat(button.y).isGreaterThan(holder.y + holder.height);
+		}
+		finally {
+			browser.executeCdpCommand("Emulation.clearDeviceMetricsOverride", Map.of());
+		}
 	}
 
 	@Test
