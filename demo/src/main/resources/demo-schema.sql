@@ -2,6 +2,14 @@
 CREATE TABLE demo_switch (enabled BOOLEAN NOT NULL);
 INSERT INTO demo_switch VALUES (TRUE);
 CREATE TABLE demo_rejected (invoice BIGINT NOT NULL, sender VARCHAR(40) NOT NULL);
+CREATE INDEX ON demo_rejected (invoice);
+
+-- The invoices that have not been sent, and each delivery after an invoice's first.
+CREATE TABLE demo_waiting (invoice BIGINT PRIMARY KEY REFERENCES invoice ON DELETE CASCADE);
+CREATE TABLE demo_duplicate (invoice BIGINT NOT NULL REFERENCES invoice ON DELETE CASCADE, locked BOOLEAN NOT NULL);
+CREATE INDEX ON demo_duplicate (locked);
+CREATE TRIGGER demo_created AFTER INSERT ON invoice FOR EACH ROW CALL 'io.dlock.sample.demo.InvoiceTriggers$Created';
+CREATE TRIGGER demo_sent AFTER INSERT ON outbox FOR EACH ROW CALL 'io.dlock.sample.demo.InvoiceTriggers$Sent';
 
 -- The accounts that the instances charge when they are paused.
 INSERT INTO account VALUES ('Cafe', 0), ('Dentist', 0), ('Tailor', 0);

@@ -19,6 +19,9 @@ class InvoiceJob {
 
 	private static final Logger logger = LoggerFactory.getLogger(InvoiceJob.class);
 
+	/** Keeps an execution well within its maxHold, however large the backlog is. */
+	private static final int BATCH_SIZE = 20;
+
 	private final InvoiceRepository invoices;
 
 	private final AccountService accounts;
@@ -31,7 +34,7 @@ class InvoiceJob {
 	@SingletonJob(name = "billing-invoices", maxHold = "30s")
 	@Scheduled(cron = "* * * * * *", zone = "UTC")
 	void sendInvoices() throws InterruptedException {
-		List<Invoice> open = this.invoices.findOpen();
+		List<Invoice> open = this.invoices.findOpen(BATCH_SIZE);
 		logger.info("Sending {} open invoice(s)", open.size());
 		for (Invoice invoice : open) {
 			this.accounts.charge(invoice);

@@ -53,8 +53,8 @@ class OrderImporterTests {
 		// The next term cannot begin until the stale import has ended.
 		locks.releaseElsewhere("billing-imports");
 		await().atMost(Duration.ofMinutes(1))
-			.until(() -> this.invoices.findOpen().stream().anyMatch((invoice) -> invoice.id() > stale.id()));
-		assertThat(this.invoices.findOpen()).doesNotContain(stale);
+			.until(() -> this.invoices.findOpen(100).stream().anyMatch((invoice) -> invoice.id() > stale.id()));
+		assertThat(this.invoices.findOpen(100)).doesNotContain(stale);
 	}
 
 }

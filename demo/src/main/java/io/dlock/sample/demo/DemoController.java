@@ -29,6 +29,9 @@ class DemoController {
 	/** Enough to keep an invoice visible until a paused instance tries to commit it. */
 	private static final int VISIBLE_INVOICES = 12;
 
+	/** Leaves the other rows to invoices that have just been sent. */
+	private static final int VISIBLE_WAITING_INVOICES = 6;
+
 	/** One account per instance, so that a pause never waits for a paused instance. */
 	private static final List<String> PAUSE_CUSTOMERS = List.of("Cafe", "Dentist", "Tailor");
 
@@ -74,42 +77,50 @@ class DemoController {
 	@GetMapping("/demo")
 	State state() {
 		boolean leader = this.locks.joinElection("billing-imports").isLeader();
-		List<VisibleInvoice> latest = findLatestInvoices();
+		List<VisibleInvoice> visible = findVisibleInvoices();
 		Counts counts = count();
 		return new State(this.ports, this.store, this.sentinel, this.dlockSwitch.isEnabled(), leader,
-				counts.lockedDuplicates(), counts.duplicates() - counts.lockedDuplicates(), counts.waiting(), latest,
-				findDeliveries(latest), this.events.getEntries());
+				counts.lockedDuplicates(), counts.duplicates() - counts.lockedDuplicates(), counts.waiting(), visible,
+				findDeliveries(visible), this.events.getEntries());
 	}
 
-	private List<VisibleInvoice> findLatestInvoices() {
+	/** Finds the latest invoices or, during a backlog, those that are being sent. */
+	private List<VisibleInvoice> findVisibleInvoices() {
+		long newest = this.jdbc.sql("SELECT invoice FROM demo_waiting ORDER BY invoice LIMIT 1 OFFSET ?")
+			.param(VISIBLE_WAITING_INVOICES - 1)
+			.query(Long.class)
+			.optional()
+			.orElse(Long.MAX_VALUE);
 		String sql = """
 				SELECT id, customer, DATEDIFF(MILLISECOND, created_at, CURRENT_TIMESTAMP) AS age_millis
-				FROM invoice ORDER BY id DESC LIMIT ?""";
-		return this.jdbc.sql(sql).param(VISIBLE_INVOICES).query(VisibleInvoice.class).list();
+				FROM invoice WHERE id <= ? ORDER BY id DESC LIMIT ?""";
+		return this.jdbc.sql(sql).params(newest, VISIBLE_INVOICES).query(VisibleInvoice.class).list();
 	}
 
+	/** Includes later rejections, because a pause puts its invoice behind a backlog. */
 	private List<Delivery> findDeliveries(List<VisibleInvoice> invoices) {
-		long oldest = invoices.stream().mapToLong(VisibleInvoice::id).min().orElse(0);
+		if (invoices.isEmpty()) {
+			return List.of();
+		}
 		String sql = """
 				SELECT o.id, o.invoice, sender, FALSE AS rejected, token IS NOT NULL AS locked,
 					DATEDIFF(MILLISECOND, created_at, sent_at) AS delay_millis
-				FROM outbox o LEFT JOIN invoice i ON i.id = o.invoice WHERE o.invoice >= :oldest
+				FROM outbox o LEFT JOIN invoice i ON i.id = o.invoice WHERE o.invoice BETWEEN :oldest AND :newest
 				UNION ALL SELECT NULL, invoice, sender, TRUE, TRUE, 0 FROM demo_rejected WHERE invoice >= :oldest
 				ORDER BY 1""";
-		return this.jdbc.sql(sql).param("oldest", oldest).query(Delivery.class).list();
+		return this.jdbc.sql(sql)
+			.param("oldest", invoices.getLast().id())
+			.param("newest", invoices.getFirst().id())
+			.query(Delivery.class)
+			.list();
 	}
 
-	/**
-	 * Counts all rows on every poll, because transactions do not commit in the order of
-	 * their invoice numbers. A second delivery under a lock counts against dlock, even if
-	 * the invoice was also sent without one.
-	 */
+	/** H2 counts a whole table without reading its rows. */
 	private Counts count() {
 		String sql = """
-				SELECT (SELECT COUNT(*) FROM invoice) - (SELECT COUNT(*) FROM outbox) + COALESCE(SUM(total - 1), 0) AS waiting,
-					COALESCE(SUM(total - 1), 0) AS duplicates,
-					COALESCE(SUM(GREATEST(locked - 1, 0)), 0) AS locked_duplicates
-				FROM (SELECT COUNT(*) AS total, COUNT(token) AS locked FROM outbox GROUP BY invoice HAVING COUNT(*) > 1)""";
+				SELECT (SELECT COUNT(*) FROM demo_waiting) AS waiting,
+					(SELECT COUNT(*) FROM demo_duplicate) AS duplicates,
+					(SELECT COUNT(*) FROM demo_duplicate WHERE locked = TRUE) AS locked_duplicates""";
 		return this.jdbc.sql(sql).query(Counts.class).single();
 	}
 
@@ -149,7 +160,7 @@ class DemoController {
 	 * @param duplicatesWithDlock the number of duplicate deliveries with dlock
 	 * @param duplicatesWithoutDlock the number of duplicate deliveries without it
 	 * @param waiting the number of invoices that have not been sent
-	 * @param invoices the latest invoices
+	 * @param invoices the invoices that have a row on the page, newest first
 	 * @param deliveries the attempts to send those invoices, oldest first
 	 * @param events the recent lifecycle events of this instance
 	 */

@@ -26,6 +26,9 @@ class DlockSwitch {
 	/** Shorter than printing an invoice, so that no execution of the job is missed. */
 	private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
+	/** The batch size of the invoice job. */
+	private static final int BATCH_SIZE = 20;
+
 	private final JdbcClient jdbc;
 
 	private final InvoiceRepository invoices;
@@ -77,7 +80,7 @@ class DlockSwitch {
 	}
 
 	private void sendWithoutLock() throws InterruptedException {
-		for (Invoice invoice : this.invoices.findOpen()) {
+		for (Invoice invoice : this.invoices.findOpen(BATCH_SIZE)) {
 			this.printer.print(invoice, 0);
 			if (isEnabled()) {
 				return;

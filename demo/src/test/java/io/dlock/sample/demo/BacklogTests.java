@@ -4,15 +4,20 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 
 import javax.sql.DataSource;
 
 import io.dlock.sample.AccountService;
+import io.dlock.sample.Invoice;
 import io.dlock.sample.InvoiceRepository;
 import io.dlock.sample.LockEventRecorder;
 import io.dlock.test.TestLocks;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import tools.jackson.databind.json.JsonMapper;
 
 import org.springframework.beans.factory.annotation.Autowired;
@@ -27,8 +32,8 @@ import static org.awaitility.Awaitility.await;
  */
 @SpringBootTest(
 		classes = { EmptyApplication.class, DemoController.class, DlockSwitch.class, PausingInvoicePrinter.class,
-				AccountService.class, InvoiceRepository.class, LockEventRecorder.class },
-		properties = "dlock.store=memory")
+				AccountService.class, IndexedInvoiceRepository.class, LockEventRecorder.class },
+		properties = { "dlock.store=memory", "spring.datasource.url=jdbc:h2:mem:backlog;LOCK_TIMEOUT=60000" })
 class BacklogTests {
 
 	private static final String INSERT_INVOICES = "INSERT INTO invoice (customer, amount) SELECT 'Hotel', 1 FROM SYSTEM_RANGE(1, 2000)";
@@ -57,6 +62,38 @@ class BacklogTests {
 			connection.commit();
 		}
 		assertThat(this.controller.state().duplicatesWithoutDlock()).isEqualTo(2000);
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "true, 1", "false, 0" })
+	void concurrentDeliveryIsDuplicateOnlyIfFirstOneCommits(boolean commit, int duplicates,
+			@Autowired DataSource dataSource, @Autowired InvoiceRepository invoices) throws SQLException {
+		Invoice invoice = invoices.create("Bakery", 1);
+		try (Connection connection = dataSource.getConnection(); Statement first = connection.createStatement()) {
+			connection.setAutoCommit(false);
+			first.execute("INSERT INTO outbox (invoice, sender, token) SELECT id, 'a', 1 FROM invoice");
+			CompletableFuture<Void> second = CompletableFuture.runAsync(() -> invoices.send(invoice, 2L),
+					Thread::startVirtualThread);
+			await().until(() -> this.jdbc.sql("SELECT COUNT(blocker_id) > 0 FROM information_schema.sessions")
+				.query(Boolean.class)
+				.single());
+			first.execute(commit ? "COMMIT" : "ROLLBACK");
+			second.join();
+		}
+		assertThat(this.controller.state().duplicatesWithDlock()).isEqualTo(duplicates);
+		assertThat(this.controller.state().duplicatesWithoutDlock()).isZero();
+		assertThat(this.controller.state().waiting()).isZero();
+	}
+
+	@Test
+	void tableShowsInvoicesThatAreBeingSent(@Autowired InvoiceRepository invoices) {
+		this.jdbc.sql(INSERT_INVOICES).update();
+		List<Invoice> oldest = invoices.findOpen(21);
+		oldest.subList(0, 20).forEach((invoice) -> invoices.send(invoice, 1L));
+		DemoController.State state = this.controller.state();
+		assertThat(state.invoices()).extracting(DemoController.VisibleInvoice::id)
+			.contains(oldest.get(19).id(), oldest.get(20).id());
+		assertThat(state.deliveries()).hasSize(6);
 	}
 
 	@Test

@@ -42,7 +42,7 @@ class SharedDatabaseTests {
 			try (ConfigurableApplicationContext first = startInstance(database, profile);
 					ConfigurableApplicationContext second = startInstance(database, profile)) {
 				Invoice invoice = first.getBean(InvoiceRepository.class).create("Hotel", 100);
-				assertThat(second.getBean(InvoiceRepository.class).findOpen()).containsExactly(invoice);
+				assertThat(second.getBean(InvoiceRepository.class).findOpen(10)).containsExactly(invoice);
 				second.getBean(AccountService.class).charge(invoice);
 				first.getBean(AccountService.class).charge(invoice);
 			}
