@@ -33,7 +33,7 @@ const pendingRequests = new Map();
 let leader;
 // When the data that all instances share was last requested successfully.
 let updatedAt = 0;
-// The failover that this page has requested, until all servers have their new roles.
+// The failover that this page has requested, until all servers have their new roles and an instance is the leader.
 let failover;
 
 const wasHeld = ({ detail }) => detail.endsWith('HELD');
@@ -289,7 +289,9 @@ function renderEventList(list, events) {
 		// Finding a lock held by another instance is routine, unlike other failures.
 		row.className = wasHeld(event) ? 'held' : type;
 		row.title = `${formatTime(timestamp)} ${detail}`;
-		[type, key, explainEvent(event) ?? formatTime(timestamp)].forEach((text, column) => row.children[column].textContent = text);
+		// The zero-width space lets a key wrap after its prefix instead of inside a word.
+		[type, key.replace(':', ':\u200b'), explainEvent(event) ?? formatTime(timestamp)]
+			.forEach((text, column) => row.children[column].textContent = text);
 	});
 	while (list.children.length > events.length) {
 		list.lastChild.remove();
@@ -328,19 +330,18 @@ function renderDuplicates(selector, count) {
 function renderInvoices({ invoices, deliveries }) {
 	announceRejections(deliveries);
 	const body = find('#invoices');
-	for (const invoice of [...invoices].reverse()) {
+	const ids = new Set(invoices.map(({ id }) => `invoice-${id}`));
+	[...body.rows].filter(({ id }) => !ids.has(id)).forEach((row) => row.remove());
+	for (const [index, invoice] of invoices.entries()) {
 		let row = document.getElementById(`invoice-${invoice.id}`);
 		if (!row) {
 			row = document.createElement('tr');
 			row.id = `invoice-${invoice.id}`;
 			append(append(row, 'th', `#${invoice.id}`), 'span');
 			instances.forEach((instance) => append(row, 'td', '', isOnline(instance) ? '' : 'offline'));
-			body.prepend(row);
+			body.insertBefore(row, body.rows[index] ?? null);
 		}
 		renderDeliveries(row, invoice, deliveries.filter((delivery) => delivery.invoice === invoice.id));
-	}
-	for (const row of [...body.rows].slice(invoices.length)) {
-		row.remove();
 	}
 }
 
@@ -396,8 +397,8 @@ function announceRejections(deliveries) {
 	for (const { invoice, sender, rejected } of deliveries) {
 		if (rejected && !rejectedInvoices.has(invoice)) {
 			rejectedInvoices.add(invoice);
-			// Invoices that were rejected before the page was opened have no row.
-			if (document.getElementById(`invoice-${invoice}`)) {
+			// The first response, which finds the table empty, has the rejections from before the page was opened.
+			if (find('#invoices tr')) {
 				const { name } = instances.find(({ id }) => id === sender);
 				showMessage(`${name} resumed after its lease had expired, so fencing rejected its commit of invoice #${invoice}.`);
 			}
@@ -431,7 +432,7 @@ function renderRedis({ servers, ready }) {
 	if (failover) {
 		followFailover(ready);
 	}
-	enableRedisActions(ready && !failover);
+	enableRedisActions(ready && (!failover || failover.seconds !== undefined));
 }
 
 function followFailover(ready) {
@@ -441,7 +442,7 @@ function followFailover(ready) {
 		failover.seconds ??= elapsed;
 		const progress = ready ? describeLeadership() : `Waiting for ${failover.from} to rejoin as a replica…`;
 		showRedisMessage(`${master} became the master after ${failover.seconds} s. ${progress}`);
-		if (ready) {
+		if (ready && currentTerm()) {
 			failover = null;
 		}
 	}
@@ -478,15 +479,25 @@ function showRedisMessage(text) {
 	showMessage(text, '#redis-message');
 }
 
-// Report job
+// Jobs
+
+function renderJobs({ jobs }) {
+	const { pause } = jobs.find(({ key }) => key === 'billing-invoices');
+	showMessage(pause ? 'No invoices are sent because billing-invoices is paused. Resume the job in the dashboard.' : '', '#job-paused');
+	renderReport(jobs.find(({ key }) => key === 'billing-report'));
+}
+
+function renderUnknownJobs() {
+	showMessage('', '#job-paused');
+	renderUnknownReport();
+}
 
 function renderUnknownReport() {
 	find('#report').textContent = 'The status of the report job is unknown.';
 }
 
 /** Describes the latest report, which has several attempts if an instance was killed. */
-function renderReport({ jobs }) {
-	const { executions } = jobs.find(({ key }) => key === 'billing-report');
+function renderReport({ executions }) {
 	if (!executions) {
 		renderUnknownReport();
 	}
@@ -528,7 +539,7 @@ find('#kill-master').onclick = () => requestFailover('/demo/redis/kill', 'was ki
 fetch('/demo').then((response) => response.json()).then(({ ports, sentinel }) => {
 	find('#title').firstChild.textContent = ports.length === 1 ? 'One instance.' : 'Three instances.';
 	ports.forEach(addInstance);
-	pollAnyInstance('/actuator/dlock/jobs', renderReport, renderUnknownReport);
+	pollAnyInstance('/actuator/dlock/jobs', renderJobs, renderUnknownJobs);
 	if (sentinel) {
 		find('#redis').hidden = false;
 		pollAnyInstance('/demo/redis', renderRedis, renderUnknownRedis);
