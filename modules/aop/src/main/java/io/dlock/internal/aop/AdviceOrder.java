@@ -71,10 +71,7 @@ final class AdviceOrder {
 		Deque<Advisor> remaining = new ArrayDeque<>(existing);
 		List<Advisor> chain = new ArrayList<>();
 		chain.add(ExposeBeanNameAdvisors.createAdvisorIntroducingNamedBean(beanName));
-		boolean transactional = existing.stream().anyMatch(AdviceOrder::isTransaction);
-		if (transactional) {
-			chain.add(this.transactionManager);
-		}
+		chain.add(this.transactionManager);
 
 		// The lock of another module's annotation surrounds all existing advice.
 		chain.addAll(this.outerLocks);
@@ -103,7 +100,7 @@ final class AdviceOrder {
 		}
 
 		chain.addAll(remaining);
-		if (transactional) {
+		if (existing.stream().anyMatch(AdviceOrder::isTransaction)) {
 			chain.add(this.completedTransaction);
 		}
 		if (hasReactiveMethods) {

@@ -1,9 +1,9 @@
 package io.dlock.internal.aop;
 
 import java.lang.reflect.Method;
-import java.util.List;
+import java.util.HashSet;
 import java.util.Objects;
-import java.util.stream.Stream;
+import java.util.Set;
 
 import io.dlock.StaleLockException;
 import org.aopalliance.aop.Advice;
@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.framework.Advised;
+import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.transaction.NoTransactionException;
 import org.springframework.transaction.TransactionDefinition;
@@ -68,18 +69,19 @@ public final class TransactionDetector {
 	 * @return null if there is no such manager, or more than one
 	 */
 	public static @Nullable Object findManager(MethodInvocation invocation) {
-		if (!(((ProxyMethodInvocation) invocation).getProxy() instanceof Advised proxy)) {
-			return null;
+		Set<@Nullable Object> managers = new HashSet<>();
+		// A repository has its transaction advice in an inner proxy.
+		Object bean = ((ProxyMethodInvocation) invocation).getProxy();
+		for (; bean instanceof Advised proxy; bean = AopProxyUtils.getSingletonTarget(bean)) {
+			for (Advisor advisor : proxy.getAdvisors()) {
+				if (isTransactionAdvice(advisor.getAdvice())) {
+					managers.add(Delegate.findManager(advisor.getAdvice(), invocation.getMethod(),
+							AopUtils.getTargetClass(proxy)));
+				}
+			}
 		}
-		Class<?> beanClass = AopUtils.getTargetClass(Objects.requireNonNull(invocation.getThis()));
-		List<Object> managers = Stream.of(proxy.getAdvisors())
-			.map(Advisor::getAdvice)
-			.filter(TransactionDetector::isTransactionAdvice)
-			.map((interceptor) -> Delegate.findManager(interceptor, invocation.getMethod(), beanClass))
-			.filter(Objects::nonNull)
-			.distinct()
-			.toList();
-		return (managers.size() == 1) ? managers.getFirst() : null;
+		managers.remove(null);
+		return (managers.size() == 1) ? managers.iterator().next() : null;
 	}
 
 	/** Only loaded if {@code spring-tx} is present. */

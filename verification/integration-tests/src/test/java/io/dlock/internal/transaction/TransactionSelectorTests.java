@@ -6,10 +6,13 @@ import io.dlock.LockRegistry;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.batch.infrastructure.support.transaction.ResourcelessTransactionManager;
+import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
@@ -20,8 +23,11 @@ import org.springframework.context.annotation.Primary;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionManager;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.interceptor.MatchAlwaysTransactionAttributeSource;
+import org.springframework.transaction.interceptor.TransactionInterceptor;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -46,6 +52,14 @@ class TransactionSelectorTests {
 	void callerOfAnotherManagerDoesNotKeepLock() {
 		inTransaction("ledger", () -> assertReleasedAfter(this.orders::ship));
 		inTransaction("ledger", () -> assertReleasedAfter(this.orders::runJob));
+	}
+
+	/** Spring Data has already wrapped a repository in a proxy for its transactions. */
+	@Test
+	void managerOfInnerProxyIsFound() {
+		Runnable save = context.getBean(Ledger.class)::save;
+		inTransaction("orders", () -> assertReleasedAfter(save));
+		inTransaction("ledger", () -> assertHeldAfter(save));
 	}
 
 	@Test
@@ -93,6 +107,13 @@ class TransactionSelectorTests {
 			.executeWithoutResult((_) -> work.run());
 	}
 
+	public interface Ledger {
+
+		@WithLock("order")
+		void save();
+
+	}
+
 	static class Orders {
 
 		@WithLock("order")
@@ -138,6 +159,16 @@ class TransactionSelectorTests {
 		@Bean
 		JdbcTransactionManager ledger() {
 			return new JdbcTransactionManager(new DriverManagerDataSource("jdbc:h2:mem:"));
+		}
+
+		@Bean
+		Ledger repository(@Qualifier("ledger") TransactionManager manager) {
+			ProxyFactory proxy = new ProxyFactory(new Object());
+			proxy.addInterface(Ledger.class);
+			proxy.addAdvice(new TransactionInterceptor(manager, new MatchAlwaysTransactionAttributeSource()));
+			proxy.addAdvice(
+					(MethodInterceptor) (call) -> call.getMethod().getName().equals("save") ? null : call.proceed());
+			return (Ledger) proxy.getProxy();
 		}
 
 		@Bean
