@@ -98,7 +98,7 @@ public final class GateHealth {
 	/** H2 is the usual database of tests, in which a warning would be noise. */
 	public void onUnknownDriver(String driver, boolean h2) {
 		if (!h2) {
-			warnOnce("dlock has not been tested with " + driver
+			warnOnce("dlock cannot use advisory locks with " + driver
 					+ ", or a connection can stand for several sessions, as with sharding or load balancing");
 		}
 	}
