@@ -7,6 +7,7 @@ import java.util.concurrent.TimeoutException;
 
 import io.dlock.Lease;
 import io.dlock.LockLostException;
+import io.dlock.StaleLockException;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.reactive.ReactiveTransactionCallbackTests;
 import io.dlock.internal.transaction.TwoManagerApplication.Api;
@@ -218,9 +219,8 @@ class R2dbcTransactionTests {
 	@ParameterizedTest
 	@ValueSource(strings = { "beginTransaction", "commitTransaction" })
 	void suspendedTransactionReleasesItsLockWhenCancelled(String step) {
-		try (var instance = new TwoManagerApplication(server, redis)) { // Spring can leak
-																		// its
-																		// connections.
+		// Spring can leak the connections of this instance.
+		try (var instance = new TwoManagerApplication(server, redis)) {
 			Steps own = instance.with(Api.R2DBC);
 			CompletableFuture<Hold> inner = new CompletableFuture<>();
 			Disposable call = own
@@ -249,6 +249,27 @@ class R2dbcTransactionTests {
 		inner.released().complete(null);
 		call.join();
 		assertThat(balance()).isOne();
+	}
+
+	/** Spring rolls both transactions back at once, so the order varies. */
+	@Test
+	void lossDuringInnerTransactionReturnsBothConnections() {
+		// The transactions are cancelled when the TTL has passed.
+		try (var instance = new TwoManagerApplication(server, redis, "dlock.ttl=2s")) {
+			Steps own = instance.with(Api.R2DBC);
+			for (int i = 0; i < 3; i++) {
+				CompletableFuture<Lease> lease = new CompletableFuture<>();
+				CompletableFuture<Void> call = own
+					.lockedTransaction(own.add().then(own.lockedNewTransaction(own.hang(lease))))
+					.toFuture();
+				lease.join().reportStaleToken(lease.join().fencingToken() + 1);
+				assertThat(call).failsWithin(Duration.ofMinutes(1))
+					.withThrowableThat()
+					.withCauseInstanceOf(StaleLockException.class);
+				await().until(() -> instance.pool.getMetrics().orElseThrow().acquiredSize() == 0);
+			}
+		}
+		assertThat(balance()).isZero();
 	}
 
 	@Test

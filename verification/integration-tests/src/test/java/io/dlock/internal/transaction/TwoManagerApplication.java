@@ -108,8 +108,9 @@ final class TwoManagerApplication implements AutoCloseable {
 		// The proxies of this class are not among the connections that dlock recognizes.
 		String advisoryLocks = "dlock.fence.advisory-locks=";
 		Stream<String> defaults = Stream.of("dlock.store=redis", "dlock.host=127.0.0.1", "dlock.port=" + redis.port(),
-				"dlock.ttl=1m", advisoryLocks + !properties.contains(advisoryLocks + false));
+				advisoryLocks + !properties.contains(advisoryLocks + false));
 		this.context = TestApplication.builder(TestApplication.Application.class, Bank.class, ReactiveBank.class)
+			.properties("dlock.ttl=1m")
 			.initializers((GenericApplicationContext beans) -> {
 				beans.registerBean("r2dbc", R2dbcTransactionManager.class, () -> this.r2dbcManager);
 				beans.registerBean("jdbc", JdbcTransactionManager.class, () -> this.jdbcManager);

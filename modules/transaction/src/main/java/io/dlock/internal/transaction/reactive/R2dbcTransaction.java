@@ -55,6 +55,9 @@ final class R2dbcTransaction {
 	/** The driver's connection, without the wrappers of a pool or a proxy. */
 	private final Connection session;
 
+	/** Cached, so that the connection is returned only once. */
+	private final Mono<Void> closing;
+
 	private final R2dbcGate gate;
 
 	private final CommitVerifier verifier;
@@ -83,6 +86,7 @@ final class R2dbcTransaction {
 		this.factory = factory;
 		this.connection = connection;
 		this.session = unwrap(connection);
+		this.closing = Mono.defer(() -> Mono.from(connection.close())).cache();
 		this.gate = new R2dbcGate(connection, this.session, health);
 		this.verifier = verifier;
 		this.check = check;
@@ -244,18 +248,31 @@ final class R2dbcTransaction {
 
 	Mono<Void> rollback() {
 		Mono<Void> end = end().then(Mono.fromRunnable(() -> this.finished.complete(null)));
-		return Mono
-			.fromRunnable(() -> this.check.reject(new CancellationException("The transaction is being rolled back")))
+		return Mono.fromRunnable(this::beforeRollback)
 			.then(afterLastTurn(this.connection::rollbackTransaction))
 			.onErrorResume((ex) -> end.then(Mono.error(ex)))
 			.then(end);
+	}
+
+	/**
+	 * A lost lock cancels an inner transaction, which then rolls back at the same time as
+	 * this one. Spring's cleanups share their state, so either may fail to return its
+	 * connection.
+	 */
+	@SuppressWarnings("FutureReturnValueIgnored") // Nobody awaits the connection.
+	private void beforeRollback() {
+		this.check.reject(new CancellationException("The transaction is being rolled back"));
+		List<R2dbcTransaction> overlapping = this.open.stream().dropWhile((other) -> !equals(other)).toList();
+		if (overlapping.size() > 1 && overlapping.stream().anyMatch((each) -> !each.check.leases().isEmpty())) {
+			overlapping.forEach((each) -> each.finished.thenRun(() -> each.close().onErrorComplete().subscribe()));
+		}
 	}
 
 	Mono<Void> close() {
 		return Mono.defer(() -> (this.definition != null) ? rollback().onErrorComplete() : Mono.empty())
 			.then(Mono.fromRunnable(() -> this.finished.complete(null)))
 			.then(Mono.fromRunnable(() -> this.open.remove(this)))
-			.then(Mono.defer(() -> Mono.from(this.connection.close())));
+			.then(this.closing);
 	}
 
 	private Mono<Void> end() {
