@@ -69,9 +69,10 @@
  * snapshot rejects only the transaction.
  * <li>A transaction that PostgreSQL has aborted is left as it is: after a rollback,
  * whatever the commit still writes would succeed on its own.
- * <li>The statements fail behind Druid's firewall unless it permits multiple and non-base
- * statements (PostgreSQL) or omits the strict syntax check (MySQL). {@code LOCK TABLES}
- * must include the fence table.
+ * <li>Druid's firewall can reject the statements, and {@code LOCK TABLES} must include
+ * the fence table.
+ * <li>The leases of a transaction share their statements, in chunks of 500, and lock
+ * their rows in key order, so that two commits cannot deadlock.
  * </ul>
  * <p>
  * Without a baseline, only tokens are compared, so a later holder can commit without
@@ -85,7 +86,7 @@
  *
  * <h2>Preparing a lease</h2>
  * <p>
- * A transaction sees the fence only at its commit.An earlier query would start its
+ * A transaction sees the fence only at its commit. An earlier query would start its
  * snapshot, make a lazy data source or Hibernate fetch the connection, and rule out
  * {@code SET TRANSACTION}. A thread that holds a connection must also never wait for a
  * second one from the same pool. A lease is therefore prepared on the first available of

@@ -55,7 +55,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 /**
  * The contract that JDBC and R2DBC transactions both fulfill, with two instances and
- * locks in Redis. The sections follow the table "What is protected" of the guide. Each
+ * locks in Redis. The sections follow the cases of the guide to transactions. Each
  * intended difference is a call of {@link #differs}, and is also listed in the reactive
  * guide.
  * <p>
