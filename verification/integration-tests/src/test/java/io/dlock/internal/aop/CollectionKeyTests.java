@@ -18,6 +18,7 @@ import reactor.core.publisher.Mono;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.awaitility.Awaitility.await;
 
 /**
  * Tests for a {@link WithLock} expression that yields several keys.
@@ -37,7 +38,8 @@ class CollectionKeyTests {
 	void eachDistinctElementIsLockedInOrder() {
 		assertThat(this.checkout.reserve(List.of(3, 1, 3, 2))).containsExactly("product:1:stock", "product:2:stock",
 				"product:3:stock");
-		assertThat(this.context.log()).hasSize(6);
+		// All releases but the first are published on event threads.
+		await().untilAsserted(() -> assertThat(this.context.log()).hasSize(6));
 	}
 
 	@Test
