@@ -18,6 +18,7 @@ import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.DefaultSemaphore;
 import io.dlock.internal.core.LockRequest;
 import io.dlock.internal.core.PinnedLeases;
+import io.dlock.internal.transaction.reactive.EnclosingTransaction;
 import io.dlock.internal.transaction.reactive.ReactiveTransactionLeases;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -77,6 +78,8 @@ public final class LockedSubscription<T> {
 	/** The subscriber's transaction, if any. */
 	private final @Nullable ReactiveTransactionLeases transaction;
 
+	private final @Nullable EnclosingTransaction enclosingTransaction;
+
 	/** The transaction that the locked method has begun, if any. */
 	private volatile @Nullable ReactiveTransactionLeases ownTransaction;
 
@@ -88,6 +91,7 @@ public final class LockedSubscription<T> {
 		this.factory = factory;
 		this.caller = SubscriberContext.call(sink.contextView());
 		this.transaction = SubscriberContext.transaction(sink.contextView());
+		this.enclosingTransaction = SubscriberContext.enclosingTransaction(sink.contextView());
 		sink.onRequest(this.demand::request).onCancel(() -> this.cancelled.complete(null));
 	}
 
@@ -239,7 +243,16 @@ public final class LockedSubscription<T> {
 		ReactiveTransactionLeases holder = (this.ownTransaction != null) ? this.ownTransaction : this.transaction;
 		Lease held = (holder != null) ? holder.leaseOf(lost.key()) : null;
 		if (held != null) {
-			PinnedLeases.whenReservationEnds(held, this::cancelWork);
+			PinnedLeases.whenReservationEnds(held, () -> stopWork(lost));
+		}
+		else {
+			stopWork(lost);
+		}
+	}
+
+	private void stopWork(Lease lost) {
+		if (this.enclosingTransaction != null) {
+			this.enclosingTransaction.cancelWork(lost, this::cancelUpstream, this.ended);
 		}
 		else {
 			cancelWork();
@@ -259,9 +272,13 @@ public final class LockedSubscription<T> {
 	}
 
 	private void cancelWork() {
+		cancelUpstream();
+		this.ended.complete(null);
+	}
+
+	private void cancelUpstream() {
 		this.workCancelled = true;
 		this.upstream.cancel();
-		this.ended.complete(null);
 	}
 
 	private void terminate(@Nullable Throwable failure) {

@@ -3,10 +3,13 @@ package io.dlock.internal.transaction;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
+import io.dlock.DistributedLock;
 import io.dlock.Lease;
 import io.dlock.LockLostException;
+import io.dlock.LockOptions;
 import io.dlock.StaleLockException;
 import io.dlock.context.CurrentLock;
 import io.dlock.internal.reactive.ReactiveTransactionCallbackTests;
@@ -270,6 +273,42 @@ class R2dbcTransactionTests {
 			}
 		}
 		assertThat(balance()).isZero();
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "beginTransaction", "rollbackTransaction", "close" })
+	void callerThatHandlesLossOfInnerTransactionContinuesInItsOwn(String delayedStep) {
+		DistributedLock lock = first.locks.obtain(KEY, LockOptions.defaults().withUntilCommit(false));
+		for (boolean commits : List.of(false, true)) {
+			CompletableFuture<Lease> lease = new CompletableFuture<>();
+			CompletableFuture<Throwable> handled = new CompletableFuture<>();
+			Hold written = new Hold("");
+			Hold outerBegun = new Hold("");
+			Mono<Void> inner = ReactiveLocks.fromCallable(() -> lease.complete(CurrentLock.lease()))
+				.then(steps.newTransaction(steps.add().then(written.reach())));
+			CompletableFuture<Void> call = steps
+				.transaction(outerBegun.reach()
+					.then(ReactiveLocks.withLock(lock, Duration.ofSeconds(20), inner))
+					.doOnError(handled::complete)
+					.onErrorComplete()
+					.then(steps.add())
+					.then(commits ? Mono.empty() : Mono.error(new ArithmeticException())))
+				.onErrorComplete(ArithmeticException.class)
+				.toFuture();
+			outerBegun.reached().join();
+			Hold step = first.hold(delayedStep);
+			outerBegun.released().complete(null);
+			CompletableFuture.anyOf(step.reached(), written.reached()).join();
+			lease.join().reportStaleToken(lease.join().fencingToken() + 1);
+			step.reached().join();
+			var _ = CompletableFuture.runAsync(() -> step.released().complete(null),
+					CompletableFuture.delayedExecutor(300, TimeUnit.MILLISECONDS));
+			assertThat(call).succeedsWithin(Duration.ofSeconds(30));
+			assertThat(step.released()).isDone();
+			assertThat(handled.join()).isInstanceOf(StaleLockException.class);
+			assertThat(balance()).isEqualTo(commits ? 1 : 0);
+			await().until(() -> first.pool.getMetrics().orElseThrow().acquiredSize() == 0);
+		}
 	}
 
 	@Test

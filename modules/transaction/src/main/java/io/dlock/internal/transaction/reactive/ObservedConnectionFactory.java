@@ -101,7 +101,8 @@ final class ObservedConnectionFactory extends DelegatingConnectionFactory implem
 					case "setAutoCommit" -> Boolean.TRUE.equals(arguments[0])
 							? this.transaction.commit(() -> connection.setAutoCommit(true)) : null;
 					case "rollbackTransaction" -> this.transaction.rollback();
-					case "close" -> this.transaction.close();
+					case "close" ->
+						this.transaction.close().doFinally((_) -> this.transaction.cleanedUp.complete(null));
 					default -> null;
 				};
 				if (intercepted != null) {

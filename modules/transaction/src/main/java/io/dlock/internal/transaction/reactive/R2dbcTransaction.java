@@ -45,6 +45,11 @@ final class R2dbcTransaction {
 	/** Completes when nothing more can be committed. */
 	final CompletableFuture<Void> finished = new CompletableFuture<>();
 
+	/**
+	 * Completes when Spring has returned the connection and resumed what it suspended.
+	 */
+	final CompletableFuture<Void> cleanedUp = new CompletableFuture<>();
+
 	/** Null until a lock is requested in this transaction. */
 	volatile @Nullable ReactiveTransactionLeases keeper;
 
