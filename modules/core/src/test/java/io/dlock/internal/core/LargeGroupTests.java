@@ -60,6 +60,16 @@ class LargeGroupTests {
 		}
 	}
 
+	@Test
+	void lossOfAllLeasesIsOneException() throws InterruptedException {
+		try (LeaseGroup group = acquire(100)) {
+			assertThatExceptionOfType(LockLostException.class)
+				.isThrownBy(() -> group
+					.run(() -> group.leases().forEach((lease) -> lease.reportStaleToken(lease.fencingToken() + 1))))
+				.satisfies((loss) -> assertThat(loss.getSuppressed()).isEmpty());
+		}
+	}
+
 	@ParameterizedTest
 	@ValueSource(ints = { 2, 100 })
 	void lossInterruptsNestedCallAndEndsAllHolds(int size) throws InterruptedException {
