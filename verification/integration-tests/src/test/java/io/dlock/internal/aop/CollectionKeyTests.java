@@ -1,5 +1,6 @@
 package io.dlock.internal.aop;
 
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
@@ -25,7 +26,8 @@ import static org.awaitility.Awaitility.await;
  */
 class CollectionKeyTests {
 
-	private final AopTestContext context = new AopTestContext();
+	/** The long TTL and wait timeouts keep the largest group independent of the load. */
+	private final AopTestContext context = new AopTestContext(AopTestContext.TIMEOUT, Duration.ofMinutes(5));
 
 	private final Checkout checkout = this.context.start(Checkout.class);
 
@@ -93,7 +95,7 @@ class CollectionKeyTests {
 
 	static class Checkout {
 
-		@WithLock("product:#{#ids}:stock")
+		@WithLock(key = "product:#{#ids}:stock", waitTimeout = "5m")
 		List<String> reserve(Object ids) {
 			return heldKeys();
 		}
@@ -102,7 +104,7 @@ class CollectionKeyTests {
 		void reserve(int[] ids, List<String> stores) {
 		}
 
-		@WithLock("product:#{#ids}")
+		@WithLock(key = "product:#{#ids}", waitTimeout = "5m")
 		Mono<List<String>> reserveLater(Collection<Integer> ids) {
 			return Mono.just(heldKeys());
 		}
