@@ -7,10 +7,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 
 import io.dlock.internal.store.Blocking;
@@ -78,16 +77,7 @@ public final class HostName {
 	private static String callWithTimeout(Callable<String> lookup) {
 		CompletableFuture<String> result = FutureUtils.callAsync(lookup,
 				(task) -> StoreTimer.newThread("dlock-host-name", task).start());
-		try {
-			return Blocking.get(result, LOOKUP_TIMEOUT);
-		}
-		catch (InterruptedException ex) {
-			Thread.currentThread().interrupt();
-			return FALLBACK;
-		}
-		catch (ExecutionException | TimeoutException ex) {
-			return FALLBACK;
-		}
+		return Objects.requireNonNullElse(Blocking.tryGet(result, LOOKUP_TIMEOUT), FALLBACK);
 	}
 
 }
