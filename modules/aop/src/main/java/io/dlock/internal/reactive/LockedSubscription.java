@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
@@ -18,8 +19,8 @@ import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.DefaultSemaphore;
 import io.dlock.internal.core.LockRequest;
 import io.dlock.internal.core.PinnedLeases;
-import io.dlock.internal.transaction.reactive.EnclosingTransaction;
 import io.dlock.internal.transaction.reactive.ReactiveTransactionLeases;
+import io.dlock.internal.transaction.reactive.WorkCancellation;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.reactivestreams.Subscription;
@@ -78,10 +79,13 @@ public final class LockedSubscription<T> {
 	/** The subscriber's transaction, if any. */
 	private final @Nullable ReactiveTransactionLeases transaction;
 
-	private final @Nullable EnclosingTransaction enclosingTransaction;
+	private final @Nullable WorkCancellation cancellation;
 
 	/** The transaction that the locked method has begun, if any. */
 	private volatile @Nullable ReactiveTransactionLeases ownTransaction;
+
+	/** The subscriber's transaction, if the locked method declares that it joins it. */
+	private volatile @Nullable ReactiveTransactionLeases joined;
 
 	private volatile boolean workCancelled;
 
@@ -91,7 +95,7 @@ public final class LockedSubscription<T> {
 		this.factory = factory;
 		this.caller = SubscriberContext.call(sink.contextView());
 		this.transaction = SubscriberContext.transaction(sink.contextView());
-		this.enclosingTransaction = SubscriberContext.enclosingTransaction(sink.contextView());
+		this.cancellation = SubscriberContext.createCancellation(sink.contextView());
 		sink.onRequest(this.demand::request).onCancel(() -> this.cancelled.complete(null));
 	}
 
@@ -209,6 +213,10 @@ public final class LockedSubscription<T> {
 			if (outcome != null) {
 				outcome = SubscriberContext.translate(outcome, work.context().allLeases(), this.ownTransaction);
 			}
+			// Spring would commit half of the method if its caller handled the loss.
+			if (this.workCancelled && this.joined != null && outcome instanceof RuntimeException loss) {
+				this.joined.failCommit(loss);
+			}
 			enclosing.release();
 			return work.finish().apply(outcome);
 		}).whenComplete((failure, releaseFailure) -> terminate((failure != null) ? failure : releaseFailure));
@@ -217,8 +225,8 @@ public final class LockedSubscription<T> {
 	private void subscribeTo(LockedWork<T> work) {
 		try {
 			Flux.from(work.publisher())
-				.contextWrite(
-						SubscriberContext.forWork(this.sink.contextView(), work.context(), this.transaction, this))
+				.contextWrite(SubscriberContext.forWork(this.sink.contextView(), work.context(), this.transaction,
+						this.cancellation, this))
 				.subscribe(new WorkSubscriber());
 		}
 		catch (RuntimeException | Error ex) {
@@ -230,7 +238,12 @@ public final class LockedSubscription<T> {
 
 	void onOwnTransactionBegun(ReactiveTransactionLeases begun) {
 		this.ownTransaction = begun;
+		Objects.requireNonNull(this.cancellation).onOwnTransactionBegun(begun);
 		this.ended.thenRun(begun::onOwnerEnded);
+	}
+
+	void onCallersTransactionJoined() {
+		this.joined = this.transaction;
 	}
 
 	/**
@@ -251,8 +264,9 @@ public final class LockedSubscription<T> {
 	}
 
 	private void stopWork(Lease lost) {
-		if (this.enclosingTransaction != null) {
-			this.enclosingTransaction.cancelWork(lost, this::cancelUpstream, this.ended);
+		this.workCancelled = true;
+		if (this.cancellation != null) {
+			this.cancellation.request(lost, this.upstream::cancel, this.ended);
 		}
 		else {
 			cancelWork();
@@ -272,13 +286,9 @@ public final class LockedSubscription<T> {
 	}
 
 	private void cancelWork() {
-		cancelUpstream();
-		this.ended.complete(null);
-	}
-
-	private void cancelUpstream() {
 		this.workCancelled = true;
 		this.upstream.cancel();
+		this.ended.complete(null);
 	}
 
 	private void terminate(@Nullable Throwable failure) {

@@ -102,7 +102,7 @@ public final class ReactiveCall {
 			if (call == null) {
 				return proceed(); // Other advice has subscribed with its own context.
 			}
-			SubscriberContext.joinOwnTransaction(context, call);
+			SubscriberContext.joinOwnTransaction(context, call, () -> transactionManager() != null);
 			return SubscriberContext.runOnBehalfOf(call, this::proceed);
 		}));
 	}

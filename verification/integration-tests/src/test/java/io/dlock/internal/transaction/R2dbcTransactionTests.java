@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.UnaryOperator;
 
 import io.dlock.DistributedLock;
 import io.dlock.Lease;
@@ -12,6 +13,8 @@ import io.dlock.LockLostException;
 import io.dlock.LockOptions;
 import io.dlock.StaleLockException;
 import io.dlock.context.CurrentLock;
+import io.dlock.internal.core.PinnedLeases;
+import io.dlock.internal.core.TransactionLeaseView;
 import io.dlock.internal.reactive.ReactiveTransactionCallbackTests;
 import io.dlock.internal.transaction.TwoManagerApplication.Api;
 import io.dlock.internal.transaction.TwoManagerApplication.Hold;
@@ -19,6 +22,7 @@ import io.dlock.internal.transaction.TwoManagerApplication.Steps;
 import io.dlock.reactive.ReactiveLocks;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
+import io.r2dbc.spi.Connection;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -37,6 +41,7 @@ import reactor.core.scheduler.Schedulers;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.reactive.TransactionSynchronization;
 import org.springframework.transaction.reactive.TransactionSynchronizationManager;
+import org.springframework.transaction.support.DefaultTransactionDefinition;
 
 import static io.dlock.internal.transaction.TwoManagerApplication.KEY;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -134,13 +139,11 @@ class R2dbcTransactionTests {
 	void lossInTransactionOfAfterCommitCallbackIsNotRetryable() {
 		CompletableFuture<Lease> lease = new CompletableFuture<>();
 		Mono<Void> loss = Mono.fromRunnable(() -> lease.join().reportStaleToken(lease.join().fencingToken() + 1));
-		Hold end = new Hold("");
 		Mono<Void> callback = ReactiveTransactionCallbackTests.Callback.AFTER_COMMIT
-			.register(steps.newTransaction(loss.then(end.reach())));
+			.register(steps.newTransaction(loss.then(Mono.delay(Duration.ofMillis(500))).then(steps.add())));
 		Mono<Void> call = steps.locked(ReactiveLocks.fromCallable(() -> lease.complete(CurrentLock.lease()))
 			.then(steps.transaction(steps.add().then(callback))));
 		assertThatExceptionOfType(LockLostException.class).isThrownBy(call::block);
-		end.released().complete(null);
 		assertThat(balance()).isOne();
 	}
 
@@ -254,24 +257,63 @@ class R2dbcTransactionTests {
 		assertThat(balance()).isOne();
 	}
 
-	/** Spring rolls both transactions back at once, so the order varies. */
+	/** A cancellation would roll the nested transactions back at the same time. */
 	@Test
-	void lossDuringInnerTransactionReturnsBothConnections() {
-		// The transactions are cancelled when the TTL has passed.
-		try (var instance = new TwoManagerApplication(server, redis, "dlock.ttl=2s")) {
-			Steps own = instance.with(Api.R2DBC);
-			for (int i = 0; i < 3; i++) {
+	void lossDuringNestedTransactionsLetsThemEndInOrder() {
+		DistributedLock lock = first.locks.obtain(KEY, LockOptions.defaults().withUntilCommit(false));
+		TransactionDefinition none = new DefaultTransactionDefinition(TransactionDefinition.PROPAGATION_NOT_SUPPORTED);
+		List<UnaryOperator<Mono<Void>>> scopes = List.of(steps::newTransaction,
+				(work) -> steps.transaction(none, work));
+		for (UnaryOperator<Mono<Void>> scope : scopes) {
+			for (boolean inTransaction : List.of(true, false)) {
 				CompletableFuture<Lease> lease = new CompletableFuture<>();
-				CompletableFuture<Void> call = own
-					.lockedTransaction(own.add().then(own.lockedNewTransaction(own.hang(lease))))
+				Hold written = new Hold("");
+				Mono<Void> nested = ReactiveLocks.fromCallable(() -> lease.complete(CurrentLock.lease()))
+					.then(scope.apply(steps.newTransaction(steps.add().then(written.reach()))));
+				Mono<Void> caller = ReactiveLocks
+					.withLock(lock, Duration.ofSeconds(20), inTransaction ? nested : steps.transaction(nested))
+					.onErrorComplete(StaleLockException.class);
+				CompletableFuture<Void> call = (inTransaction
+						? steps.transaction(caller.then(steps.add()).then(Mono.error(new ArithmeticException())))
+						: caller)
+					.onErrorComplete(ArithmeticException.class)
 					.toFuture();
+				written.reached().join();
 				lease.join().reportStaleToken(lease.join().fencingToken() + 1);
-				assertThat(call).failsWithin(Duration.ofMinutes(1))
-					.withThrowableThat()
-					.withCauseInstanceOf(StaleLockException.class);
-				await().until(() -> instance.pool.getMetrics().orElseThrow().acquiredSize() == 0);
+				await().during(Duration.ofMillis(300)).until(() -> !call.isDone());
+				written.released().complete(null);
+				assertThat(call).succeedsWithin(Duration.ofSeconds(30));
+				assertThat(balance()).isZero();
+				await().until(() -> first.pool.getMetrics().orElseThrow().acquiredSize() == 0);
 			}
 		}
+	}
+
+	@Test
+	void lossEndsWaitForConnection() {
+		List<Connection> taken = Flux.range(0, 3).concatMap((_) -> first.pool.create()).collectList().block();
+		try {
+			CompletableFuture<Lease> lease = new CompletableFuture<>();
+			Mono<Void> work = ReactiveLocks.fromCallable(() -> lease.complete(CurrentLock.lease()))
+				.then(steps.newTransaction(steps.add()));
+			CompletableFuture<Void> call = steps.withLock(KEY, steps.transaction(work)).toFuture();
+			await().until(() -> first.pool.getMetrics().orElseThrow().pendingAcquireSize() == 1);
+			lease.join().reportStaleToken(lease.join().fencingToken() + 1);
+			assertThat(call).failsWithin(Duration.ofSeconds(30))
+				.withThrowableThat()
+				.withCauseInstanceOf(StaleLockException.class);
+		}
+		finally {
+			Flux.fromIterable(taken).flatMap(Connection::close).blockLast();
+		}
+		await().until(() -> first.pool.getMetrics().orElseThrow().acquiredSize() == 0);
+	}
+
+	@Test
+	void stoppedMethodFailsTransactionThatItHasJoined() {
+		Mono<Void> half = first.reactiveBank.brieflyPermittedTransaction(steps.add().then(Mono.never()));
+		assertThatExceptionOfType(LockLostException.class)
+			.isThrownBy(steps.transaction(half.onErrorComplete(LockLostException.class))::block);
 		assertThat(balance()).isZero();
 	}
 
@@ -284,11 +326,15 @@ class R2dbcTransactionTests {
 			CompletableFuture<Throwable> handled = new CompletableFuture<>();
 			Hold written = new Hold("");
 			Hold outerBegun = new Hold("");
-			Mono<Void> inner = ReactiveLocks.fromCallable(() -> lease.complete(CurrentLock.lease()))
-				.then(steps.newTransaction(steps.add().then(written.reach())));
+			Mono<?> report = ReactiveLocks.fromCallable(() -> lease.complete(CurrentLock.lease()));
+			// An annotated method sees its lease only after its transaction has begun.
+			Mono<Void> inner = delayedStep.equals("beginTransaction")
+					? ReactiveLocks.withLock(lock, Duration.ofSeconds(20),
+							report.then(steps.newTransaction(steps.add())))
+					: steps.lockedNewTransaction(report.then(steps.add()).then(written.reach()));
 			CompletableFuture<Void> call = steps
 				.transaction(outerBegun.reach()
-					.then(ReactiveLocks.withLock(lock, Duration.ofSeconds(20), inner))
+					.then(inner)
 					.doOnError(handled::complete)
 					.onErrorComplete()
 					.then(steps.add())
@@ -299,7 +345,12 @@ class R2dbcTransactionTests {
 			Hold step = first.hold(delayedStep);
 			outerBegun.released().complete(null);
 			CompletableFuture.anyOf(step.reached(), written.reached()).join();
-			lease.join().reportStaleToken(lease.join().fencingToken() + 1);
+			redis.deleteLock(KEY);
+			TransactionLeaseView lost = PinnedLeases.unwrap(List.of(lease.join())).getFirst();
+			await().until(() -> {
+				lost.revalidate().join(); // This stands for the next renewal.
+				return !lost.isValid();
+			});
 			step.reached().join();
 			var _ = CompletableFuture.runAsync(() -> step.released().complete(null),
 					CompletableFuture.delayedExecutor(300, TimeUnit.MILLISECONDS));
@@ -317,6 +368,8 @@ class R2dbcTransactionTests {
 		Disposable call = first.reactiveBank.lockedStream(steps.transaction(steps.add())).subscribe();
 		begin.reached().join();
 		call.dispose();
+		// Another caller would otherwise share the session with the late BEGIN.
+		await().during(Duration.ofMillis(200)).until(() -> first.pool.getMetrics().orElseThrow().acquiredSize() == 1);
 		begin.released().complete(null);
 		await().until(() -> first.pool.getMetrics().orElseThrow().acquiredSize() == 0);
 	}

@@ -449,6 +449,12 @@ final class TwoManagerApplication implements AutoCloseable {
 			return work;
 		}
 
+		@WithPermit(key = "tellers", permits = "1", maxHold = "500ms")
+		@Transactional("r2dbc")
+		Mono<Void> brieflyPermittedTransaction(Mono<Void> work) {
+			return work;
+		}
+
 		@WithLock(KEY)
 		@Transactional("r2dbc")
 		Mono<Void> lockedTransaction(Mono<Void> work) {

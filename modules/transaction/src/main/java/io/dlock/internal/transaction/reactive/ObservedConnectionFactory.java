@@ -4,6 +4,7 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.Proxy;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
 import io.dlock.internal.core.CallContext;
@@ -18,6 +19,7 @@ import io.r2dbc.spi.TransactionDefinition;
 import io.r2dbc.spi.Wrapped;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
+import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
 
 import org.springframework.aop.support.AopUtils;
@@ -60,16 +62,46 @@ final class ObservedConnectionFactory extends DelegatingConnectionFactory implem
 			}
 			ReactiveCommitCheck check = new ReactiveCommitCheck();
 			CallContext call = subscriber.getOrDefault(CallContext.class, null);
+			WorkCancellation work = null;
 			if (call != null && !call.hasEnded()) {
+				work = subscriber.getOrDefault(WorkCancellation.class, null);
 				PinnedLeases.unwrap(call.allLeases()).forEach(check::add);
 			}
 			this.binding.leasesOfCurrentThread().forEach(check::add);
-			return super.create().doOnCancel(() -> R2dbcTransaction.abandonSuspended(context))
-				.doOnCancel(check::end)
+			CompletableFuture<R2dbcTransaction> connected = connect(super.create()
+				.map((target) -> new R2dbcTransaction(getWrappedObject(), target, context, check,
+						this.binding.verifier(), this.health))
+				.contextWrite(subscriber));
+			if (work != null) {
+				work.add(connected);
+			}
+			return Mono.fromFuture(connected).doOnCancel(() -> {
+				// Spring then never returns the connection.
+				var _ = connected.thenAccept(R2dbcTransaction::discard);
+				R2dbcTransaction.abandonSuspended(context);
+				check.end();
+			})
 				.doOnError((_) -> check.end())
-				.map((target) -> observe(Connection.class, target, new R2dbcTransaction(getWrappedObject(), target,
-						context, check, this.binding.verifier(), this.health)));
+				.map((transaction) -> observe(Connection.class, transaction.connection, transaction));
 		});
+	}
+
+	/**
+	 * Passes on only a cancellation that precedes the connection. After a later one, the
+	 * pool would take the connection back while dlock is still beginning its transaction.
+	 */
+	private static CompletableFuture<R2dbcTransaction> connect(Mono<R2dbcTransaction> connection) {
+		CompletableFuture<R2dbcTransaction> connected = new CompletableFuture<>();
+		Disposable request = connection.doOnNext((transaction) -> {
+			if (!connected.complete(transaction)) {
+				transaction.discard();
+			}
+		}).subscribe(null, connected::completeExceptionally);
+		var _ = connected.exceptionally((_) -> {
+			request.dispose();
+			return null;
+		});
+		return connected;
 	}
 
 	/** Keeps the driver's own interfaces, except in a native image, which lacks hints. */

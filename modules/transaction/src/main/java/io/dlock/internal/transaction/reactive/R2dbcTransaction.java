@@ -40,6 +40,8 @@ final class R2dbcTransaction {
 	 */
 	static final String OPEN = "io.dlock.r2dbc-transactions";
 
+	final Connection connection;
+
 	final ReactiveCommitCheck check;
 
 	/** Completes when nothing more can be committed. */
@@ -55,7 +57,7 @@ final class R2dbcTransaction {
 
 	private final Object factory;
 
-	private final Connection connection;
+	private final TransactionContext context;
 
 	/** The driver's connection, without the wrappers of a pool or a proxy. */
 	private final Connection session;
@@ -78,7 +80,12 @@ final class R2dbcTransaction {
 	/** Null unless the transaction has begun, and has not ended. */
 	private volatile @Nullable TransactionDefinition definition;
 
+	/** Set once Spring has processed the result of the begin. */
+	private volatile boolean begun;
+
 	private volatile boolean hasExecuted;
+
+	private volatile boolean closed;
 
 	/**
 	 * Creates a transaction that has not begun yet.
@@ -90,6 +97,7 @@ final class R2dbcTransaction {
 			CommitVerifier verifier, @Nullable GateHealth health) {
 		this.factory = factory;
 		this.connection = connection;
+		this.context = context;
 		this.session = unwrap(connection);
 		this.closing = Mono.defer(() -> Mono.from(connection.close())).cache();
 		this.gate = new R2dbcGate(connection, this.session, health);
@@ -129,22 +137,30 @@ final class R2dbcTransaction {
 		this.finished.complete(null);
 	}
 
+	/** Takes the first turn, so that a close either prevents it or waits for it. */
 	Mono<Void> begin(TransactionDefinition definition) {
-		return Mono.deferContextual((context) -> {
+		return Mono.deferContextual((subscriber) -> {
+			CompletableFuture<Void> turn = new CompletableFuture<>();
+			this.lastTurn = turn;
+			if (this.closed) { // The subscriber has cancelled.
+				turn.complete(null);
+				return Mono.<Void>never();
+			}
 			this.definition = definition;
 			this.open.add(this);
-			CompletableFuture<Void> begun = new CompletableFuture<>();
-			var _ = awaitNewKeys(false).then(Mono.defer(() -> Mono.from(this.connection.beginTransaction(definition))))
-				.contextWrite(context)
-				.toFuture()
-				.whenComplete((_, failure) -> {
-					// After a cancellation, Spring would never return the connection.
-					if (!((failure != null) ? begun.completeExceptionally(failure) : begun.complete(null))) {
-						close().onErrorComplete().subscribe();
-					}
-				});
-			return Mono.fromFuture(begun);
-		});
+			return Mono.fromFuture(
+					awaitNewKeys(false).then(Mono.defer(() -> Mono.from(this.connection.beginTransaction(definition))))
+						.contextWrite(subscriber)
+						.toFuture()
+						.whenComplete((_, _) -> turn.complete(null)),
+					true);
+		}).doFinally((_) -> this.begun = true);
+	}
+
+	/** Whether it has begun, is not suspended, and has not finished. */
+	boolean isCurrent() {
+		return this.begun && !this.finished.isDone() && this.context.getSynchronizations() != null
+				&& this.context.isActualTransactionActive();
 	}
 
 	/** Spring would wrap a failure of the begin, so the next statement reports it. */
@@ -218,7 +234,7 @@ final class R2dbcTransaction {
 
 	/** The statements of Spring's callbacks follow the end, and are never rejected. */
 	private void assertNotRejected() {
-		if (this.definition != null) {
+		if (this.definition != null || this.closed) {
 			this.check.assertNotRejected();
 		}
 	}
@@ -253,31 +269,24 @@ final class R2dbcTransaction {
 
 	Mono<Void> rollback() {
 		Mono<Void> end = end().then(Mono.fromRunnable(() -> this.finished.complete(null)));
-		return Mono.fromRunnable(this::beforeRollback)
+		return Mono
+			.fromRunnable(() -> this.check.reject(new CancellationException("The transaction is being rolled back")))
 			.then(afterLastTurn(this.connection::rollbackTransaction))
 			.onErrorResume((ex) -> end.then(Mono.error(ex)))
 			.then(end);
 	}
 
-	/**
-	 * A lost lock cancels an inner transaction, which then rolls back at the same time as
-	 * this one. Spring's cleanups share their state, so either may fail to return its
-	 * connection.
-	 */
-	@SuppressWarnings("FutureReturnValueIgnored") // Nobody awaits the connection.
-	private void beforeRollback() {
-		this.check.reject(new CancellationException("The transaction is being rolled back"));
-		List<R2dbcTransaction> overlapping = this.open.stream().dropWhile((other) -> !equals(other)).toList();
-		if (overlapping.size() > 1 && overlapping.stream().anyMatch((each) -> !each.check.leases().isEmpty())) {
-			overlapping.forEach((each) -> each.finished.thenRun(() -> each.close().onErrorComplete().subscribe()));
-		}
-	}
-
 	Mono<Void> close() {
-		return Mono.defer(() -> (this.definition != null) ? rollback().onErrorComplete() : Mono.empty())
+		return Mono.fromRunnable(() -> this.closed = true)
+			.then(afterLastTurn(() -> (this.definition != null) ? rollback().onErrorComplete() : Mono.empty()))
 			.then(Mono.fromRunnable(() -> this.finished.complete(null)))
 			.then(Mono.fromRunnable(() -> this.open.remove(this)))
 			.then(this.closing);
+	}
+
+	/** Returns a connection that Spring has given up. */
+	void discard() {
+		close().onErrorComplete().subscribe();
 	}
 
 	private Mono<Void> end() {

@@ -85,9 +85,9 @@ final class ReactiveCommitCheck {
 		return this.passed;
 	}
 
-	/** A transaction that a loss has ended stays known, as its caller may yet ask. */
+	/** A transaction that was open at a loss stays known, as its caller may yet ask. */
 	void end() {
-		if (this.passed || leases().stream().allMatch((lease) -> lease.lossException() == null)) {
+		if (leases().stream().allMatch((lease) -> lease.lossException() == null)) {
 			running.remove(this);
 		}
 	}

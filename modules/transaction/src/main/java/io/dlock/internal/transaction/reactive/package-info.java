@@ -5,8 +5,8 @@
  * <ul>
  * <li>{@link io.dlock.internal.transaction.reactive.ReactiveTransactionLeases} keeps the
  * locks of any reactive transaction until it completes.
- * <li>{@link io.dlock.internal.transaction.reactive.EnclosingTransaction} lets Spring
- * resume a suspended transaction before its code learns of a lost lock.
+ * <li>{@link io.dlock.internal.transaction.reactive.WorkCancellation} stops work after a
+ * loss without damaging its transactions.
  * <li>{@code ReactiveCommitCheck} knows the leases that its commit requires.
  * <li>{@code R2dbcTransaction} fences the commit with an {@code R2dbcGate}. It sees the
  * statements of its connection, because the transaction manager obtains that from an
