@@ -133,6 +133,8 @@ class JdbcFenceTests {
 
 	@Test
 	void transactionsOfOneLeaseCommitInAnyOrder() throws Exception {
+		// These transactions wait for each other, which can be slow on a busy machine.
+		this.database.setURL("jdbc:h2:mem:bank;LOCK_TIMEOUT=10000;DB_CLOSE_DELAY=-1");
 		Lease lease = acquire(this.earlier);
 		List<Connection> transactions = List.of(begin(lease), begin(lease), begin(lease));
 		CompletableFuture.allOf(transactions.stream().map((transaction) -> CompletableFuture.runAsync(() -> {

@@ -61,7 +61,7 @@ class ClusterConnectionTests {
 		RedisServer master = cluster.masterOf("dlock:{moving}");
 		RedisServer next = cluster.masters().stream().filter((other) -> other != master).findAny().orElseThrow();
 		int slot = SlotHash.getSlot("dlock:{moving}");
-		LettuceConnectionFactory factory = TestConnectionFactories.to(cluster);
+		LettuceConnectionFactory factory = TestConnectionFactories.toHealthy(cluster, null, null);
 		try (StoreClient one = StoreClient.start("one", new RedisLockStore(factory, SETTINGS))) {
 			AcquireResult.Granted granted = one.acquire("moving", 1, ttl);
 			RedisCluster.openSlot(slot, master, next);
@@ -119,7 +119,7 @@ class ClusterConnectionTests {
 	void listingIgnoresKeyWithoutHashTag() {
 		RedisServer master = cluster.masterOf("dlock:{}");
 		master.cli("SET", "dlock:{}", "foreign");
-		LettuceConnectionFactory factory = TestConnectionFactories.to(cluster);
+		LettuceConnectionFactory factory = TestConnectionFactories.toHealthy(cluster, null, null);
 		try (StoreClient one = StoreClient.start("one", new RedisLockStore(factory, SETTINGS))) {
 			assertThat(one.listLocks(100).complete()).isTrue();
 		}
@@ -167,7 +167,7 @@ class ClusterConnectionTests {
 			server.cli(command.toArray(String[]::new));
 			server.cli("CONFIG", "RESETSTAT");
 		});
-		LettuceConnectionFactory factory = TestConnectionFactories.to(cluster, "dlock", "secret");
+		LettuceConnectionFactory factory = TestConnectionFactories.toHealthy(cluster, "dlock", "secret");
 		try (StoreClient one = StoreClient.start("one", new RedisLockStore(factory, SETTINGS));
 				StoreClient two = StoreClient.start("two", new RedisLockStore(factory, SETTINGS))) {
 			Duration ttl = Duration.ofMinutes(1);
