@@ -310,6 +310,24 @@ class R2dbcTransactionTests {
 	}
 
 	@Test
+	void lossStopsParallelTransactionsThatHangOrIgnoreErrors() {
+		for (Mono<Void> branch : List.of(steps.transaction(steps.read().then(Mono.<Void>never())),
+				steps.transaction(steps.read().then()).onErrorComplete().repeat().then())) {
+			CompletableFuture<Lease> lease = new CompletableFuture<>();
+			Mono<Void> work = ReactiveLocks.fromCallable(() -> lease.complete(CurrentLock.lease()))
+				.then(Mono.when(branch, branch, branch));
+			CompletableFuture<Void> call = steps.withLock(KEY, work).toFuture();
+			await().until(() -> first.pool.getMetrics().orElseThrow().acquiredSize() == 3);
+			lease.join().reportStaleToken(lease.join().fencingToken() + 1);
+			assertThat(call).failsWithin(Duration.ofSeconds(30))
+				.withThrowableThat()
+				.havingCause()
+				.isInstanceOfAny(StaleLockException.class, LockLostException.class);
+			await().until(() -> first.pool.getMetrics().orElseThrow().acquiredSize() == 0);
+		}
+	}
+
+	@Test
 	void stoppedMethodFailsTransactionThatItHasJoined() {
 		Mono<Void> half = first.reactiveBank.brieflyPermittedTransaction(steps.add().then(Mono.never()));
 		assertThatExceptionOfType(LockLostException.class)

@@ -68,12 +68,13 @@ final class ObservedConnectionFactory extends DelegatingConnectionFactory implem
 				PinnedLeases.unwrap(call.allLeases()).forEach(check::add);
 			}
 			this.binding.leasesOfCurrentThread().forEach(check::add);
-			CompletableFuture<R2dbcTransaction> connected = connect(super.create()
-				.map((target) -> new R2dbcTransaction(getWrappedObject(), target, context, check,
-						this.binding.verifier(), this.health))
-				.contextWrite(subscriber));
-			if (work != null) {
-				work.add(connected);
+			CompletableFuture<R2dbcTransaction> connected = new CompletableFuture<>();
+			if (work == null || work.admit(connected)) {
+				connect(connected,
+						super.create()
+							.map((target) -> new R2dbcTransaction(getWrappedObject(), target, context, check,
+									this.binding.verifier(), this.health))
+							.contextWrite(subscriber));
 			}
 			return Mono.fromFuture(connected).doOnCancel(() -> {
 				// Spring then never returns the connection.
@@ -90,8 +91,7 @@ final class ObservedConnectionFactory extends DelegatingConnectionFactory implem
 	 * Passes on only a cancellation that precedes the connection. After a later one, the
 	 * pool would take the connection back while dlock is still beginning its transaction.
 	 */
-	private static CompletableFuture<R2dbcTransaction> connect(Mono<R2dbcTransaction> connection) {
-		CompletableFuture<R2dbcTransaction> connected = new CompletableFuture<>();
+	private static void connect(CompletableFuture<R2dbcTransaction> connected, Mono<R2dbcTransaction> connection) {
 		Disposable request = connection.doOnNext((transaction) -> {
 			if (!connected.complete(transaction)) {
 				transaction.discard();
@@ -101,7 +101,6 @@ final class ObservedConnectionFactory extends DelegatingConnectionFactory implem
 			request.dispose();
 			return null;
 		});
-		return connected;
 	}
 
 	/** Keeps the driver's own interfaces, except in a native image, which lacks hints. */

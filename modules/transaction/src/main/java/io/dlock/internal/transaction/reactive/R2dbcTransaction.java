@@ -159,8 +159,8 @@ final class R2dbcTransaction {
 
 	/** Whether it has begun, is not suspended, and has not finished. */
 	boolean isCurrent() {
-		return this.begun && !this.finished.isDone() && this.context.getSynchronizations() != null
-				&& this.context.isActualTransactionActive();
+		return this.begun && !this.finished.isDone() && equals(this.open.peekLast())
+				&& this.context.getSynchronizations() != null && this.context.isActualTransactionActive();
 	}
 
 	/** Spring would wrap a failure of the begin, so the next statement reports it. */
