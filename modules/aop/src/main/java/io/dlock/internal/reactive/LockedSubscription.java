@@ -264,6 +264,9 @@ public final class LockedSubscription<T> {
 	}
 
 	private void stopWork(Lease lost) {
+		if (this.workCancelled) {
+			return; // A group reports each of its leases.
+		}
 		this.workCancelled = true;
 		if (this.cancellation != null) {
 			this.cancellation.request(lost, this.upstream::cancel, this.ended);
