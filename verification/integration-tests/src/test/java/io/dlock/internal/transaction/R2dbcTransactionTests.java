@@ -3,7 +3,6 @@ package io.dlock.internal.transaction;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.UnaryOperator;
 
@@ -370,10 +369,13 @@ class R2dbcTransactionTests {
 				return !lost.isValid();
 			});
 			step.reached().join();
-			var _ = CompletableFuture.runAsync(() -> step.released().complete(null),
-					CompletableFuture.delayedExecutor(300, TimeUnit.MILLISECONDS));
+			try {
+				await().during(Duration.ofMillis(300)).until(() -> !handled.isDone());
+			}
+			finally {
+				step.released().complete(null);
+			}
 			assertThat(call).succeedsWithin(Duration.ofSeconds(30));
-			assertThat(step.released()).isDone();
 			assertThat(handled.join()).isInstanceOf(StaleLockException.class);
 			assertThat(balance()).isEqualTo(commits ? 1 : 0);
 			await().until(() -> first.pool.getMetrics().orElseThrow().acquiredSize() == 0);
