@@ -17,7 +17,6 @@
 	<properties>
 		<module.name>io.dlock.aop</module.name>
 		<cyclonedx.skip>false</cyclonedx.skip>
-		<test.forks>1</test.forks>
 	</properties>
 
 	<dependencies>

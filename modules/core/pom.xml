@@ -15,6 +15,7 @@
 	<description>The dlock API and events, the lease engine, the lock store interface and an in-memory store</description>
 
 	<properties>
+		<test.forks>2</test.forks>
 		<module.name>io.dlock</module.name>
 		<cyclonedx.skip>false</cyclonedx.skip>
 	</properties>

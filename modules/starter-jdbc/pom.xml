@@ -17,7 +17,6 @@
 	<properties>
 		<module.name>io.dlock.starter.jdbc</module.name>
 		<empty-javadoc.phase>package</empty-javadoc.phase>
-		<test.forks>1</test.forks>
 		<!-- The oldest supported version. Gradle selects the highest version, so applications keep their own. -->
 		<spring-boot.version>4.0.0</spring-boot.version>
 	</properties>

@@ -17,7 +17,6 @@
 	<properties>
 		<module.name>io.dlock.test</module.name>
 		<cyclonedx.skip>false</cyclonedx.skip>
-		<test.forks>1</test.forks>
 		<!-- The oldest supported version, so that one jar serves all. The sample's tests use it on the latest version. -->
 		<spring-boot.version>4.0.0</spring-boot.version>
 	</properties>

@@ -19,7 +19,6 @@
 		<maven.deploy.skip>true</maven.deploy.skip>
 		<maven.source.skip>true</maven.source.skip>
 		<maven.javadoc.skip>true</maven.javadoc.skip>
-		<test.forks>1</test.forks>
 	</properties>
 
 	<dependencies>

@@ -59,6 +59,7 @@ class DlockApplicationTests {
 	 */
 	@Test
 	@EnabledIf(value = "io.dlock.testing.RedisServer#isInstalled", disabledReason = RedisServer.NOT_INSTALLED)
+	@Tag("slow")
 	void applicationStartsWhenRedisIsDown(CapturedOutput output) throws Exception {
 		this.redis.kill();
 		TestApplication application = this.applications.run(this.port, "dlock.leader-election.keys=adm",
@@ -90,6 +91,7 @@ class DlockApplicationTests {
 	}
 
 	@Test
+	@Tag("slow")
 	void shutdownWhenRedisIsUnresponsiveCompletesInTime() throws Exception {
 		TestApplication application = this.applications.run(LifecycleAutoConfiguration.class, this.port,
 				"dlock.command-timeout=500ms", "dlock.ttl=1h", "spring.lifecycle.timeout-per-shutdown-phase=1h");

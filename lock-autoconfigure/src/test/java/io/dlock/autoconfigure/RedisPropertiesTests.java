@@ -64,6 +64,7 @@ import static org.mockito.Mockito.mock;
  * master name or user, and the servers reject anonymous clients and other key prefixes.
  */
 @EnabledIf(value = "io.dlock.testing.RedisServer#isInstalled", disabledReason = RedisServer.NOT_INSTALLED)
+@Tag("slow")
 class RedisPropertiesTests {
 
 	/** Shared, because a new cluster rejects writes for two seconds. */
@@ -218,7 +219,6 @@ class RedisPropertiesTests {
 	 */
 	@ParameterizedTest
 	@EnumSource(names = { "HOST_AND_PORT", "SENTINEL", "CLUSTER" })
-	@Tag("slow")
 	void commandOutlastsDefaultWithLongCommandTimeout(Address address) throws Exception {
 		startServers(address);
 		LockStore store = run("dlock.command-timeout=1h").awaitConnected().bean(LockStore.class);

@@ -15,6 +15,7 @@ import io.dlock.sample.InvoiceRepository;
 import io.dlock.sample.LockEventRecorder;
 import io.dlock.test.TestLocks;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -34,6 +35,8 @@ import static org.awaitility.Awaitility.await;
 		classes = { EmptyApplication.class, DemoController.class, DlockSwitch.class, PausingInvoicePrinter.class,
 				AccountService.class, IndexedInvoiceRepository.class, LockEventRecorder.class },
 		properties = { "dlock.store=memory", "spring.datasource.url=jdbc:h2:mem:backlog;LOCK_TIMEOUT=60000" })
+@Tag("slow")
+@Tag("starters")
 class BacklogTests {
 
 	private static final String INSERT_INVOICES = "INSERT INTO invoice (customer, amount) SELECT 'Hotel', 1 FROM SYSTEM_RANGE(1, 2000)";
@@ -107,7 +110,7 @@ class BacklogTests {
 		this.jdbc.sql(INSERT_INVOICES).update();
 		locks.holdElsewhere("billing-invoices");
 		this.controller.setDlockEnabled(false);
-		await().atMost(Duration.ofSeconds(5)).until(() -> countDeliveries() > 1);
+		await().until(() -> countDeliveries() > 1);
 		this.controller.setDlockEnabled(true);
 		// One delivery may have passed the switch already.
 		int limit = countDeliveries() + 1;

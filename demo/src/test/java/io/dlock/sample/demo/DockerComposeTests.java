@@ -97,8 +97,7 @@ class DockerComposeTests {
 	}
 
 	private static void awaitLock(LockRegistry locks) {
-		await().atMost(Duration.ofSeconds(30))
-			.ignoreExceptions()
+		await().ignoreExceptions()
 			.until(() -> locks.obtain("orders").tryCall(Duration.ofSeconds(1), () -> true).orElse(false));
 	}
 

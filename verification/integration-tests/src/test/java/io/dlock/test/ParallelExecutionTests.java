@@ -6,6 +6,7 @@ import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.platform.engine.TestExecutionResult;
 import org.junit.platform.launcher.LauncherDiscoveryRequest;
@@ -28,6 +29,7 @@ import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass
 /**
  * Tests for {@link TestLocksTestExecutionListener} in JUnit's parallel mode.
  */
+@Tag("slow")
 class ParallelExecutionTests {
 
 	private static final CountDownLatch lockAcquired = new CountDownLatch(1);

@@ -49,14 +49,23 @@ class StackTests {
 	}
 
 	static Stream<Arguments> stacks() {
+		return selected().stream()
+			.flatMap((stack) -> stack.databases().stream().map((database) -> Arguments.of(stack, database)));
+	}
+
+	/** With {@code -Dfenced-only}, omits the stacks on which dlock only warns. */
+	private static List<Stack> selected() {
 		return StackLauncher.select(Stacks.ALL)
 			.stream()
-			.flatMap((stack) -> stack.databases().stream().map((database) -> Arguments.of(stack, database)));
+			.filter((stack) -> !Boolean.getBoolean("fenced-only") || stack.databases()
+				.stream()
+				.anyMatch((database) -> ProtectionTable.cell(stack, database, "Delayed commit").equals("fenced")))
+			.toList();
 	}
 
 	@BeforeAll
 	static void submitStacks(StackLauncher launcher) {
-		StackLauncher.select(Stacks.ALL).forEach((stack) -> launcher.submit(stack, List.of(Scenario.values()), true));
+		selected().forEach((stack) -> launcher.submit(stack, List.of(Scenario.values()), true));
 	}
 
 	@BeforeEach

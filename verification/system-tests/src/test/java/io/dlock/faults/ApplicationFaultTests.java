@@ -19,6 +19,7 @@ import io.dlock.testing.RedisServer;
 import io.dlock.testing.Timing;
 import io.dlock.testing.application.TestApplication;
 import io.dlock.testing.application.TestApplications;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -35,6 +36,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests that locks are unaffected by saturated executors and by listeners that throw or
  * block.
  */
+@Tag("slow")
 class ApplicationFaultTests {
 
 	private static final Duration TTL = Duration.ofMillis(1500);

@@ -12,6 +12,7 @@ import io.dlock.testing.NewThreads;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.application.TestApplication;
 import io.dlock.testing.application.TestApplications;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -23,6 +24,7 @@ import static org.awaitility.Awaitility.await;
  * Tests for contexts that close while their locks are in use. The TTL is long enough that
  * only a release can free a lock.
  */
+@Tag("slow")
 class ApplicationShutdownTests {
 
 	@RegisterExtension

@@ -52,6 +52,7 @@ class BlockedThreadsTests {
 	}
 
 	@Test
+	@Tag("isolated")
 	void failoverSucceedsWhenJdkDelaySchedulerIsBlocked() throws Exception {
 		this.process.call((node) -> {
 			CountDownLatch blocked = new CountDownLatch(1);

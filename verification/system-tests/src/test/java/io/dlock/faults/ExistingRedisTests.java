@@ -30,6 +30,7 @@ import static org.awaitility.Awaitility.await;
  */
 @Tag("slow")
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("weekly")
 class ExistingRedisTests {
 
 	/** What {@code sentinel.md} recommends for a down-after time of 10 seconds. */

@@ -44,7 +44,7 @@ class JobFaultsTests {
 	private static final long PERIOD = 10_000;
 
 	@RegisterExtension
-	final TestApplications applications = new TestApplications(Duration.ofSeconds(1));
+	final TestApplications applications = new TestApplications(Duration.ofSeconds(1), Duration.ofMillis(500));
 
 	private final RedisServer redis = this.applications.redis("--appendonly", "yes", "--appendfsync", "always");
 
@@ -55,6 +55,7 @@ class JobFaultsTests {
 	private int started;
 
 	@Test
+	@Tag("weekly")
 	void eachScheduledTimeRunsOnceUnlessRedisLosesData() throws Exception {
 		startAll();
 		injectFaults();

@@ -28,6 +28,7 @@ import static org.awaitility.Awaitility.await;
  * Tests for partitions and broken connections, which leave commands with an unknown
  * outcome: the reply is lost, or the command arrives late or never.
  */
+@Tag("slow")
 class NetworkFaultTests {
 
 	private static final Duration LONG_TTL = Duration.ofMinutes(1);
@@ -37,7 +38,7 @@ class NetworkFaultTests {
 		.compile(".*\"dlock:\\{orders}:members\" \"[^\"]+:\\d+\" \"\\d+\" \"[01]\"\\s*");
 
 	@RegisterExtension
-	final TestApplications applications = new TestApplications(Duration.ofSeconds(3));
+	final TestApplications applications = new TestApplications(Duration.ofSeconds(3), Duration.ofMillis(500));
 
 	private final RedisServer redis = this.applications.redis();
 
@@ -48,7 +49,6 @@ class NetworkFaultTests {
 	private final TestApplication direct = this.applications.start("direct", this.redis).awaitConnected();
 
 	@Test
-	@Tag("slow")
 	void partitionedHolderLosesLeaseBeforeKeyExpires() throws Exception {
 		Lease lease = this.proxied.lock("orders").acquire();
 		CompletableFuture<Lease> waiting = this.direct.request("orders");
@@ -68,6 +68,7 @@ class NetworkFaultTests {
 	}
 
 	@Test
+	@Tag("isolated")
 	void partitionedWaiterTimesOutAndRecovers() throws Exception {
 		Lease lease = this.direct.lock("orders").acquire();
 		CompletableFuture<Lease> endless = this.proxied.request("orders");
@@ -88,6 +89,7 @@ class NetworkFaultTests {
 
 	/** Without a notification, a waiter would poll only after a third of its TTL. */
 	@Test
+	@Tag("isolated")
 	void waiterWithBrokenSubscriptionMissesNoGrant() throws Exception {
 		Duration ttl = Duration.ofSeconds(30);
 		for (int i = 0; i < 5; i++) {
@@ -177,6 +179,7 @@ class NetworkFaultTests {
 	}
 
 	@Test
+	@Tag("isolated")
 	void releaseWhenReplyIsLostIsRetriedSafely() throws Exception {
 		CommandRecorder recorder = this.applications.record(this.redis);
 		Lease lease = this.proxied.lock("orders").acquire();
@@ -197,7 +200,6 @@ class NetworkFaultTests {
 	}
 
 	@Test
-	@Tag("slow")
 	void renewalWhenReplyIsLostDoesNotExtendLease() throws Exception {
 		Lease lease = this.proxied.lock("orders").acquire();
 		TestApplications.awaitRenewal(lease);

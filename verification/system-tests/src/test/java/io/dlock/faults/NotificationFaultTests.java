@@ -33,6 +33,7 @@ import static org.awaitility.Awaitility.await;
 @Tag("slow")
 @ExtendWith(OutputCaptureExtension.class)
 @EnabledIf(value = "io.dlock.testing.RedisServer#isInstalled", disabledReason = RedisServer.NOT_INSTALLED)
+@Tag("isolated")
 class NotificationFaultTests {
 
 	private static final String UNAVAILABLE = "Lock notifications are unavailable";
@@ -42,7 +43,7 @@ class NotificationFaultTests {
 	private static final LockOptions LONG_TTL = LockOptions.defaults().withTtl(Duration.ofHours(1));
 
 	@RegisterExtension
-	final TestApplications applications = new TestApplications();
+	final TestApplications applications = new TestApplications(Duration.ofSeconds(10), Duration.ofMillis(500));
 
 	/** Without a fault of the proxy, the ACL denies {@code PUBLISH}. */
 	@ParameterizedTest

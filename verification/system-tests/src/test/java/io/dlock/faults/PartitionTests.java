@@ -30,6 +30,7 @@ class PartitionTests {
 	private static final String WITHOUT_CONFIRMATION = "dlock.replicas.min-acks=0";
 
 	@Test
+	@Tag("weekly")
 	void workDoesNotOverlapWithRecommendedSettings() throws Exception {
 		PrivateNetwork.run(RecommendedSettings.class);
 	}
@@ -42,11 +43,13 @@ class PartitionTests {
 	}
 
 	@Test
+	@Tag("weekly")
 	void callsOverlapWithoutConfirmationDespiteMinReplicas() throws Exception {
 		PrivateNetwork.run(MinReplicasWithoutConfirmation.class);
 	}
 
 	@Test
+	@Tag("weekly")
 	void allWorkOverlapsWithoutConfirmationWithRedisDefaults() throws Exception {
 		PrivateNetwork.run(RedisDefaultsWithoutConfirmation.class);
 	}
@@ -63,6 +66,7 @@ class PartitionTests {
 	}
 
 	@Test
+	@Tag("weekly")
 	void workDoesNotOverlapInTwoStepPartitionWithMinAcks() throws Exception {
 		PrivateNetwork.run(TwoStepsWithMinAcks.class);
 	}

@@ -40,6 +40,7 @@ class PlannedFailoverTests {
 
 	/** The Redis guide offers this setting to limit data loss. */
 	@Test
+	@Tag("weekly")
 	void guaranteesHoldWithMinAcks() throws Exception {
 		try (SentinelSet set = SentinelSet.start()) {
 			assertGuaranteesHold(set, Duration.ofSeconds(10), SentinelSet::replaceMaster, "dlock.replicas.min-acks=1");
@@ -48,6 +49,7 @@ class PlannedFailoverTests {
 
 	/** The new master rejects writes for five seconds, until a replica is in sync. */
 	@Test
+	@Tag("weekly")
 	void guaranteesHoldWithDefaultSyncDelay() throws Exception {
 		try (SentinelSet set = SentinelSet.start()) {
 			set.useRedisDefaults();
@@ -66,6 +68,7 @@ class PlannedFailoverTests {
 	}
 
 	@Test
+	@Tag("weekly")
 	void guaranteesHoldDuringRollingRestart() throws Exception {
 		try (SentinelSet set = SentinelSet.start()) {
 			assertGuaranteesHold(set, Duration.ofSeconds(10), (servers) -> {
@@ -83,6 +86,7 @@ class PlannedFailoverTests {
 
 	/** The setup of the tutorial, in which both masters accept writes throughout. */
 	@Test
+	@Tag("weekly")
 	void guaranteesHoldWithOneReplicaThatIsNotRequired() throws Exception {
 		try (SentinelSet set = SentinelSet.start(1)) {
 			assertGuaranteesHold(set, Duration.ofSeconds(10), SentinelSet::replaceMaster);
@@ -91,6 +95,7 @@ class PlannedFailoverTests {
 
 	/** As the shutdown hook in {@code docs/operations/kubernetes.md} does. */
 	@Test
+	@Tag("weekly")
 	void guaranteesHoldWhenWritesArePausedFirst() throws Exception {
 		try (SentinelSet set = SentinelSet.start()) {
 			assertGuaranteesHold(set, Duration.ofSeconds(10), (servers) -> {
@@ -106,6 +111,7 @@ class PlannedFailoverTests {
 	 * A master that rejects {@code PING} is down for the sentinels, but not for dlock.
 	 */
 	@Test
+	@Tag("weekly")
 	void guaranteesHoldWhenOnlySentinelsCannotReachMaster() throws Exception {
 		try (SentinelSet set = SentinelSet.start()) {
 			assertGuaranteesHold(set, Duration.ofSeconds(10), (servers) -> {

@@ -48,6 +48,7 @@ class SentinelAvailabilityTests {
 	final TestApplications applications = new TestApplications(TTL, Duration.ofSeconds(2));
 
 	@Test
+	@Tag("weekly")
 	void locksSurviveCrashOfMasterWithOneReplica() throws Exception {
 		SentinelSet set = this.applications.use(SentinelSet.start(1));
 		set.useRedisDefaults();
@@ -59,6 +60,7 @@ class SentinelAvailabilityTests {
 
 	/** The Redis guide offers this setting to limit data loss. */
 	@Test
+	@Tag("weekly")
 	void locksSurviveCrashOfMasterWithMinAcks() throws Exception {
 		SentinelSet set = this.applications.sentinels();
 		set.preventTiedElections();

@@ -32,9 +32,10 @@ class SentinelFaultTests {
 	private static final Duration TTL = Duration.ofSeconds(15);
 
 	@RegisterExtension
-	final TestApplications applications = new TestApplications(TTL);
+	final TestApplications applications = new TestApplications(TTL, Duration.ofMillis(500));
 
 	@Test
+	@Tag("isolated")
 	void locksSurviveFailoverWhenMasterIsKilled() throws Exception {
 		SentinelSet set = this.applications.sentinels();
 		TestApplication holder = this.applications.start("holder", set).awaitConnected();

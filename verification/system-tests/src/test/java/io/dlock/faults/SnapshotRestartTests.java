@@ -59,6 +59,7 @@ class SnapshotRestartTests {
 	}
 
 	@Test
+	@Tag("weekly")
 	void leasesSurviveWithSentinel() throws Exception {
 		SentinelSet set = this.applications.sentinels();
 		set.useRedisDefaults();

@@ -41,6 +41,7 @@ import static org.awaitility.Awaitility.await;
  */
 @Timeout(value = 1, unit = TimeUnit.DAYS)
 @Tag("slow")
+@Tag("weekly")
 class SoakTests {
 
 	private static final Duration DURATION = Duration.parse(System.getProperty("soak", "PT10S"));

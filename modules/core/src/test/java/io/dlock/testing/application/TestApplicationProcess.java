@@ -51,7 +51,7 @@ public final class TestApplicationProcess implements AutoCloseable {
 
 	private final Consumer<HistoryEntry> journal;
 
-	private final ServerProcess process = new ServerProcess();
+	private final ServerProcess process;
 
 	private final ObjectOutputStream tasks;
 
@@ -67,6 +67,7 @@ public final class TestApplicationProcess implements AutoCloseable {
 	TestApplicationProcess(Host host, String name, Consumer<HistoryEntry> journal, List<String> options,
 			List<String> arguments) {
 		this.name = name;
+		this.process = new ServerProcess(name);
 		this.journal = journal;
 		List<String> command = new ArrayList<>(host.commandPrefix());
 		command.addAll(List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-Xmx128m",

@@ -66,16 +66,12 @@ public final class TestApplications implements AfterEachCallback {
 
 	private @Nullable DatabaseServer database;
 
-	/** Creates an extension with a TTL of 10 seconds. */
+	/** Creates an extension whose nodes neither lose a lock nor time out under load. */
 	public TestApplications() {
-		this(Duration.ofSeconds(10));
+		this(Duration.ofSeconds(30), Duration.ofSeconds(10));
 	}
 
-	public TestApplications(Duration ttl) {
-		this(ttl, Duration.ofMillis(500));
-	}
-
-	/** Creates an extension whose nodes use the given TTL and command timeout. */
+	/** Creates an extension for tests that depend on the TTL or the command timeout. */
 	public TestApplications(Duration ttl, Duration commandTimeout) {
 		this.ttl = ttl;
 		this.commandTimeout = commandTimeout;

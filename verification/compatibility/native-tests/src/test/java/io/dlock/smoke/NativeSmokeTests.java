@@ -190,7 +190,7 @@ class NativeSmokeTests {
 	private record Instance(ServerProcess process, int port) {
 
 		static Instance start(List<String> arguments) {
-			Instance instance = new Instance(new ServerProcess(), PortAllocator.freePort());
+			Instance instance = new Instance(new ServerProcess("instance"), PortAllocator.freePort());
 			List<String> jvm = List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(),
 					"-XX:TieredStopAtLevel=1", "-Dspring.aot.enabled=true", "-jar",
 					Path.of("target/smoke.jar").toAbsolutePath().toString());

@@ -50,7 +50,7 @@ abstract class DashboardTestSupport {
 	static ChromeDriver browser;
 
 	@RegisterExtension
-	final TestApplications applications = new TestApplications(Duration.ofSeconds(5));
+	final TestApplications applications = new TestApplications(Duration.ofSeconds(5), Duration.ofSeconds(2));
 
 	final RedisServer redis = this.applications.redis();
 

@@ -74,6 +74,7 @@ class HealthAtStartupTests {
 	}
 
 	@Test
+	@Tag("slow")
 	void firstCheckWithClusterIsUp() {
 		try (RedisServer node = RedisServer.startWithSlots("--cluster-announce-ip", "127.0.0.1")) {
 			assertFirstCheckIsUp(node, "dlock.cluster.nodes=" + node.address());

@@ -13,6 +13,7 @@ import io.dlock.annotation.WithLock;
 import io.dlock.annotation.WithPermit;
 import io.dlock.context.CurrentLock;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
@@ -58,6 +59,7 @@ class CollectionKeyTests {
 	}
 
 	@Test
+	@Tag("slow")
 	void largestCollectionIsLocked() {
 		List<Integer> ids = IntStream.range(0, 10_000).boxed().toList();
 		assertThat(this.checkout.reserve(ids)).hasSize(10_000);

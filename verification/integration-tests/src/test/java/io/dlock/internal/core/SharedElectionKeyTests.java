@@ -30,6 +30,7 @@ import static org.awaitility.Awaitility.await;
  */
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("database")
+@Tag("slow")
 class SharedElectionKeyTests {
 
 	@RegisterExtension

@@ -43,6 +43,7 @@ import static org.awaitility.Awaitility.await;
  * for a scheduled time, the tests set the time that the store reports and fire the tasks.
  */
 @Tag("database")
+@Tag("slow")
 class DelayedExecutionTests {
 
 	private static final String KEY = "ledger";

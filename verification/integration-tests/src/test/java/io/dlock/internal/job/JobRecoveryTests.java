@@ -65,6 +65,7 @@ import static org.awaitility.Awaitility.await;
  * are retried and reported.
  */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("slow")
 class JobRecoveryTests extends MultiInstanceTestSupport {
 
 	private static final String YEARLY = "0 0 0 1 1 *";
@@ -73,7 +74,6 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 
 	@ParameterizedTest
 	@ValueSource(booleans = { false, true })
-	@Tag("slow")
 	void executionIsDelayedUntilRedisRecovers(boolean hangs) {
 		start(EveryFiveSeconds.class);
 		start(EveryFiveSeconds.class);
@@ -99,7 +99,6 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	void jobsDelayedByOutageAreLoggedInOneLine(CapturedOutput output) {
 		start(TwoJobs.class);
 		awaitExecutions("one", 1);
@@ -116,7 +115,6 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	void jobsThatShareKeyBothRunAtEachScheduledTime() {
 		start(TwoJobs.class);
 		start(TwoJobs.class);
@@ -135,7 +133,6 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	/** The execution is either interrupted or fails because its database has closed. */
 	@ParameterizedTest
 	@ValueSource(classes = { BlockingMarker.class, Database.class })
-	@Tag("slow")
 	void executionInterruptedByShutdownIsRetriedByAnotherInstance(Class<?> end, CapturedOutput output) {
 		recordSuccess("yearly", YEARLY);
 		TestApplication first = start(YearlyJob.class, end);
@@ -148,7 +145,6 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	void executionThatLosesLockIsRetried() {
 		recordSuccess("yearly", YEARLY);
 		YearlyJob job = start(YearlyJob.class, BlockingMarker.class).bean(YearlyJob.class);
@@ -158,7 +154,6 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	void executionThatExceedsMaxHoldIsRetried() {
 		recordSuccess("overdue", YEARLY);
 		MaxHoldJob job = start(MaxHoldJob.class).bean(MaxHoldJob.class);
@@ -178,7 +173,6 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	void executionThatOutlastsShutdownIsLoggedAsNotRetried(CapturedOutput output) {
 		TestApplication stopped = start(UninterruptibleJob.class);
 		UninterruptibleJob job = stopped.bean(UninterruptibleJob.class);
@@ -193,7 +187,6 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	void missedExecutionIsOverdueAfterStartupAndLoggedOnce(CapturedOutput output) {
 		recordSuccess("once", YEARLY);
 		assertThat(status(start(AtMostOnce.class)).overdueSince()).as("the first missed execution")
@@ -205,7 +198,6 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 
 	/** A catch-up execution runs as soon as a scheduler thread is free. */
 	@Test
-	@Tag("slow")
 	void executionWhenSchedulerIsBusyIsReportedAndQueuedOnce(CapturedOutput output) {
 		recordSuccess("yearly", YEARLY);
 		TestApplication node = start(BusyScheduler.class, YearlyJob.class);
@@ -264,7 +256,6 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	void failedExecutionIsRetriedAndOnlyLastFailureIsPropagated(CapturedOutput output) {
 		TestApplication node = start(FailingJob.class);
 		FailingJob job = node.bean(FailingJob.class);
@@ -281,7 +272,6 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	void manualRunWhenSchedulerIsBusyIsWithdrawn(CapturedOutput output) {
 		TestApplication node = start(BusyScheduler.class, ManualJob.class);
 		BusyScheduler busy = node.bean(BusyScheduler.class);
@@ -298,7 +288,6 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 
 	/** Neither request may run later, when the executor has capacity again. */
 	@Test
-	@Tag("slow")
 	void manualRunWhenAsyncExecutorIsBusyIsWithdrawn() {
 		TestApplication node = start(AsyncJob.class, BusyExecutor.class);
 		JobOperations jobs = node.bean(JobOperations.class);
@@ -313,7 +302,6 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	void blockingApplicationRunnerDoesNotPreventCatchUp(CapturedOutput output) {
 		recordSuccess("yearly", YEARLY);
 		CompletableFuture<?> start = CompletableFuture
@@ -326,7 +314,6 @@ class JobRecoveryTests extends MultiInstanceTestSupport {
 
 	/** The jobs share a lock, so their histories are stored together. */
 	@Test
-	@Tag("slow")
 	void historyExcludesJobWhoseNameHasSamePrefix() {
 		TestApplication node = start(SimilarNames.class);
 		await().until(() -> node.bean(JobOperations.class).describe(),

@@ -60,6 +60,7 @@ import static org.awaitility.Awaitility.await;
  */
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("database")
+@Tag("slow")
 class JobSchedulingTests extends MultiInstanceTestSupport {
 
 	private final ManualStoreClock storeClock = new ManualStoreClock(hour(0));
@@ -99,7 +100,6 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 
 	@ParameterizedTest
 	@ValueSource(classes = { AsyncJob.class, InterfaceJob.class, ThreadPerRunJob.class })
-	@Tag("slow")
 	void asyncAndProxiedJobsRunOncePerScheduledTime(Class<?> job) {
 		for (int i = 0; i < 2; i++) {
 			start(Duration.ZERO, ThreadPerRun.class, job);
@@ -110,7 +110,6 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	void jobWithTwoSchedulesRunsOnceForEach() {
 		for (int i = 0; i < 2; i++) {
 			start(Duration.ZERO, TwoSchedules.class);
@@ -132,7 +131,6 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	void fixedRateAppliesAcrossInstances() {
 		for (int i = 0; i < 3; i++) {
 			start(Duration.ZERO, RateJob.class);
@@ -165,7 +163,6 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	void customTriggerAppliesAcrossInstances() {
 		for (int i = 0; i < 2; i++) {
 			start(Duration.ZERO, CustomTrigger.class, Callee.class);
@@ -178,7 +175,6 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 
 	/** Applications rely on the delay to finish their initialization first. */
 	@Test
-	@Tag("slow")
 	void initialDelayAppliesAfterEachStartup() {
 		start(Duration.ZERO, DelayedJob.class);
 		awaitExecutions("job", 1);
@@ -191,7 +187,6 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 
 	/** Each instance remembers the history that it has read. */
 	@Test
-	@Tag("slow")
 	void scheduledTimeDoesNotRunAgainAfterRedisLosesData() {
 		for (int i = 0; i < 2; i++) {
 			start(Duration.ZERO, RareJob.class);
@@ -256,7 +251,6 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	void executionIsSkippedDuringShutdown(CapturedOutput output) {
 		TestApplication node = start(Duration.ZERO, CronJob.class);
 		awaitExecutions("job", 1);
@@ -276,7 +270,6 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	void jobRunsWhenConnectionIsLostJustBeforeScheduledTime(CapturedOutput output) {
 		startTwoWithManualClock(HourlyCronJob.class);
 		for (int hour = 1; hour <= 3; hour++) {
@@ -290,7 +283,6 @@ class JobSchedulingTests extends MultiInstanceTestSupport {
 	}
 
 	@Test
-	@Tag("slow")
 	@Timeout(value = 1, unit = TimeUnit.DAYS)
 	void locksAndJobsSurviveContinuousConnectionLoss(CapturedOutput output) {
 		server.cli("PING"); // Skips the test unless the locks are in Redis.

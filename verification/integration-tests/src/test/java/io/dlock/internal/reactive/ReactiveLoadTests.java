@@ -42,7 +42,7 @@ class ReactiveLoadTests {
 	private static final int KEYS = 8;
 
 	@RegisterExtension
-	final TestApplications applications = new TestApplications(Duration.ofSeconds(10), Duration.ofSeconds(2));
+	final TestApplications applications = new TestApplications();
 
 	private final RedisServer server = this.applications.redis();
 

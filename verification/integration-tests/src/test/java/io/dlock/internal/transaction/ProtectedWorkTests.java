@@ -37,6 +37,7 @@ import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.application.TestApplication;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -52,6 +53,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 /**
  * Tests the table of protected work in {@code docs/transactions.md}.
  */
+@Tag("slow")
 class ProtectedWorkTests {
 
 	private static final String KEY = "work";

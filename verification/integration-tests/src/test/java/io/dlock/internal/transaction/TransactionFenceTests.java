@@ -31,6 +31,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
  */
 @Tag("database")
 @Tag("containers")
+@Tag("slow")
 class TransactionFenceTests {
 
 	private static final String COMMITTED = "committed";

@@ -31,6 +31,7 @@ import static org.mockito.Mockito.verify;
 @Tag("slow")
 @EnabledIf(value = "io.dlock.testing.DatabaseServer#hasMariaDb", disabledReason = "MariaDB is not installed")
 @Tag("database")
+@Tag("weekly")
 class MariaDbFenceTests {
 
 	private static final Options OPTIONS = new Options(false, "");

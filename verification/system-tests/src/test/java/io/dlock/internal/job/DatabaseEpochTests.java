@@ -43,6 +43,7 @@ class DatabaseEpochTests {
 	}
 
 	@Test
+	@Tag("weekly")
 	void serverIdIsDatasetOfMariaDb() {
 		try (DatabaseServer server = DatabaseServer.start("mariadb")) {
 			SchemaScripts.run(dataSource(server));

@@ -520,6 +520,7 @@ class ConnectionReplacementTests {
 
 	@Nested
 	@EnabledIf(value = "io.dlock.testing.DatabaseServer#hasMariaDb", disabledReason = "MariaDB is not installed")
+	@Tag("weekly")
 	class InMariaDb extends InMySqlOrMariaDb {
 
 		InMariaDb() {

@@ -316,6 +316,8 @@ class JdbcLockStoreTests {
 
 		/** Otherwise a store would never catch up after a slow period. */
 		@Test
+		@Tag("slow")
+		@Tag("isolated")
 		void timedOutCommandIsNotSent() {
 			this.one.acquire("row1", 1, LONG_TTL);
 			StoreClient shortTimeout = start("app:short", this.store.newStore(Duration.ofMillis(500)));
@@ -480,6 +482,7 @@ class JdbcLockStoreTests {
 	@Nested
 	@EnabledIf(value = "io.dlock.testing.DatabaseServer#hasMariaDb", disabledReason = "MariaDB is not installed")
 	@Tag("slow")
+	@Tag("weekly")
 	class InMariaDb extends InDatabase {
 
 		private static final DatabaseServer SERVER = DatabaseServer.start("mariadb");
@@ -661,6 +664,7 @@ class JdbcLockStoreTests {
 
 	@Nested
 	@EnabledIf(value = "io.dlock.testing.DatabaseServer#hasPostgres", disabledReason = DatabaseServer.NO_POSTGRES)
+	@Tag("slow")
 	class InPostgres extends InDatabase {
 
 		private static final DatabaseServer SERVER = DatabaseServer.start("postgres");
@@ -749,6 +753,7 @@ class JdbcLockStoreTests {
 		}
 
 		@Test
+		@Tag("isolated")
 		void locksAreAvailableAfterARestart() {
 			this.one.acquire(KEY, 1, LONG_TTL);
 			SERVER.crash();
@@ -766,7 +771,6 @@ class JdbcLockStoreTests {
 		 * they would take two minutes.
 		 */
 		@Test
-		@Tag("slow")
 		void hangingCommitsLeaveOnlyOneSession() {
 			SERVER.execute("CREATE ROLE owner", "CREATE ROLE shop LOGIN IN ROLE owner",
 					"GRANT ALL ON dlock_locks, dlock_fence TO owner");

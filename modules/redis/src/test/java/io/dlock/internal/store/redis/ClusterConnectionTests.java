@@ -24,6 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 
+import org.springframework.data.redis.connection.RedisClusterConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -61,7 +62,7 @@ class ClusterConnectionTests {
 		RedisServer master = cluster.masterOf("dlock:{moving}");
 		RedisServer next = cluster.masters().stream().filter((other) -> other != master).findAny().orElseThrow();
 		int slot = SlotHash.getSlot("dlock:{moving}");
-		LettuceConnectionFactory factory = TestConnectionFactories.toHealthy(cluster, null, null);
+		LettuceConnectionFactory factory = TestConnectionFactories.to(cluster);
 		try (StoreClient one = StoreClient.start("one", new RedisLockStore(factory, SETTINGS))) {
 			AcquireResult.Granted granted = one.acquire("moving", 1, ttl);
 			RedisCluster.openSlot(slot, master, next);
@@ -83,7 +84,8 @@ class ClusterConnectionTests {
 			.filter((key) -> cluster.masterOf("dlock:{" + key + "}") != master)
 			.findFirst()
 			.orElseThrow();
-		LettuceConnectionFactory factory = TestConnectionFactories.to(cluster);
+		LettuceConnectionFactory factory = TestConnectionFactories.to(new RedisClusterConfiguration(cluster.nodes()),
+				TestConnectionFactories.SHORT_TIMEOUT);
 		try (StoreClient one = StoreClient.start("one", new RedisLockStore(factory, SETTINGS))) {
 			one.describe("hanging");
 			one.describe(other);
@@ -119,7 +121,7 @@ class ClusterConnectionTests {
 	void listingIgnoresKeyWithoutHashTag() {
 		RedisServer master = cluster.masterOf("dlock:{}");
 		master.cli("SET", "dlock:{}", "foreign");
-		LettuceConnectionFactory factory = TestConnectionFactories.toHealthy(cluster, null, null);
+		LettuceConnectionFactory factory = TestConnectionFactories.to(cluster);
 		try (StoreClient one = StoreClient.start("one", new RedisLockStore(factory, SETTINGS))) {
 			assertThat(one.listLocks(100).complete()).isTrue();
 		}
@@ -147,7 +149,7 @@ class ClusterConnectionTests {
 			.untilAsserted(() -> assertThat(listener.causes()).anySatisfy((cause) -> assertThat(cause)
 				.hasMessageContainingAll("127.0.0.1:" + unused, "cluster-announce-ip")));
 		cluster.servers().forEach((server) -> server.cli("CONFIG", "SET", "cluster-announce-port", "0"));
-		Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> listener.connections().contains("connected"));
+		Awaitility.await().until(() -> listener.connections().contains("connected"));
 		store.stop();
 		factory.destroy();
 		// The other tests share the cluster, and need every node to be reachable again.
@@ -167,7 +169,7 @@ class ClusterConnectionTests {
 			server.cli(command.toArray(String[]::new));
 			server.cli("CONFIG", "RESETSTAT");
 		});
-		LettuceConnectionFactory factory = TestConnectionFactories.toHealthy(cluster, "dlock", "secret");
+		LettuceConnectionFactory factory = TestConnectionFactories.to(cluster, "dlock", "secret");
 		try (StoreClient one = StoreClient.start("one", new RedisLockStore(factory, SETTINGS));
 				StoreClient two = StoreClient.start("two", new RedisLockStore(factory, SETTINGS))) {
 			Duration ttl = Duration.ofMinutes(1);

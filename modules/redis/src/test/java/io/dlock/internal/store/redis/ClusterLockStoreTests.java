@@ -15,6 +15,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 @Tag("slow")
 @EnabledIf(value = "io.dlock.testing.RedisServer#isInstalled", disabledReason = RedisServer.NOT_INSTALLED)
 @Tag("valkey")
+@Tag("weekly")
 class ClusterLockStoreTests extends LockStoreContract {
 
 	@RegisterExtension

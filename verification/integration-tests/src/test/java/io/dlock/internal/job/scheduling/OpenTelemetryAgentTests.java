@@ -74,7 +74,7 @@ class OpenTelemetryAgentTests {
 		command.addAll(List.of("-javaagent:" + agent, "-Dotel.traces.exporter=console", "-Dotel.metrics.exporter=none",
 				"-Dotel.logs.exporter=none", "-cp", classPath, TracedApplication.class.getName()));
 		command.addAll(List.of(arguments));
-		try (ServerProcess process = new ServerProcess()) {
+		try (ServerProcess process = new ServerProcess("application")) {
 			process.start(command);
 			await().atMost(Duration.ofMinutes(3)).until(() -> !process.isAlive());
 			assertThat(process.output()).contains("All tasks have run");

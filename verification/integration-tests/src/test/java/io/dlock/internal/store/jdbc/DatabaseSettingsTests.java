@@ -294,6 +294,7 @@ class DatabaseSettingsTests {
 
 	@Nested
 	@EnabledIf(value = "io.dlock.testing.DatabaseServer#hasMariaDb", disabledReason = "MariaDB is not installed")
+	@Tag("weekly")
 	class InMariaDb extends InMySqlFamily {
 
 		InMariaDb() {

@@ -22,6 +22,7 @@ import io.dlock.testing.DatabaseServer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 
@@ -31,6 +32,7 @@ import static org.awaitility.Awaitility.await;
  * Tests the JDBC store against the simulated behavior of managed databases.
  */
 @EnabledIf(value = "io.dlock.testing.DatabaseServer#hasPostgres", disabledReason = DatabaseServer.NO_POSTGRES)
+@Tag("slow")
 class ManagedDatabaseTests {
 
 	private static DatabaseServer server;

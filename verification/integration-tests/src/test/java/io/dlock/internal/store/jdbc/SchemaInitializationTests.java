@@ -674,6 +674,7 @@ class SchemaInitializationTests {
 
 	@Nested
 	@EnabledIf(value = "io.dlock.testing.DatabaseServer#hasMariaDb", disabledReason = "MariaDB is not installed")
+	@Tag("weekly")
 	class InMariaDb extends InMySqlFamily {
 
 		InMariaDb() {

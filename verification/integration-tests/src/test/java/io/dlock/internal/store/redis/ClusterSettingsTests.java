@@ -32,10 +32,11 @@ import static org.awaitility.Awaitility.await;
  * that the documentation recommends, which are read from there.
  */
 @Tag("slow")
+@Tag("weekly")
 class ClusterSettingsTests {
 
 	@RegisterExtension
-	final TestApplications applications = new TestApplications(Duration.ofSeconds(20));
+	final TestApplications applications = new TestApplications(Duration.ofSeconds(20), Duration.ofSeconds(2));
 
 	@Test
 	void heldLocksSurviveWhenMasterIsKilled() throws Exception {

@@ -52,6 +52,7 @@ class SentinelSecurityTests {
 	}
 
 	@Test
+	@Tag("weekly")
 	void lockSurvivesCrashOfMaster(CapturedOutput output) throws Exception {
 		startSentinels(documented("sentinel rights"));
 		await().untilAsserted(() -> assertThat(this.sentinels)

@@ -53,6 +53,7 @@ class SentinelTlsTests {
 	}
 
 	@Test
+	@Tag("weekly")
 	void lockSurvivesFailoverWithDocumentedConfiguration() throws Exception {
 		RedisServer master = startServers(documented("server names"), documented("sentinel names"));
 		TestApplication holder = startApplication();

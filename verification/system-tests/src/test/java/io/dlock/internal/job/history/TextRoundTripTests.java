@@ -47,6 +47,7 @@ class TextRoundTripTests {
 	private final Random random = new Random(1);
 
 	@Test
+	@Tag("slow")
 	void textSurvivesInH2() {
 		assertAllFormats("jdbc:h2:mem:text", "");
 	}
@@ -67,6 +68,7 @@ class TextRoundTripTests {
 	@Test
 	@Tag("slow")
 	@EnabledIf(value = "io.dlock.testing.DatabaseServer#hasMariaDb", disabledReason = "MariaDB is not installed")
+	@Tag("weekly")
 	void textSurvivesInMariaDb() {
 		try (DatabaseServer server = DatabaseServer.start("mariadb")) {
 			assertAllFormats(server.url(), "dlock");

@@ -183,6 +183,7 @@ class TableFormatTests {
 
 	@Test
 	@Tag("slow")
+	@Tag("weekly")
 	void applicationContinuesExistingRowsInMariaDb() throws InterruptedException {
 		try (DatabaseServer server = DatabaseServer.start("mariadb")) {
 			assertContinuesExistingRows(server, "mysql", "dlock_", "");

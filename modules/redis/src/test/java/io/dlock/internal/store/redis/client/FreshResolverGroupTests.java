@@ -32,6 +32,7 @@ import static org.awaitility.Awaitility.await;
  * Tests for {@link FreshResolverGroup}, with a DNS server whose records last an hour.
  */
 @Tag("oldest")
+@Tag("slow")
 class FreshResolverGroupTests {
 
 	private static final int SILENT = 0;
@@ -85,9 +86,7 @@ class FreshResolverGroupTests {
 	@ValueSource(ints = { 2, 5 })
 	void previousAddressIsUsedWhileServerFails(int code) {
 		this.answer = -code;
-		await().during(Duration.ofMillis(1500))
-			.atMost(Duration.ofSeconds(30))
-			.until(this::resolve, "127.0.0.1"::equals);
+		await().during(Duration.ofMillis(1500)).until(this::resolve, "127.0.0.1"::equals);
 	}
 
 	@Test

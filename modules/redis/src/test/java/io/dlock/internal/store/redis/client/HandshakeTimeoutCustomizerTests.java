@@ -10,6 +10,7 @@ import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.resource.ClientResources;
+import io.netty.util.concurrent.DefaultThreadFactory;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -31,7 +32,10 @@ class HandshakeTimeoutCustomizerTests {
 	@Test
 	@Tag("slow")
 	void timeoutOfRefusedConnectionLogsNoErrorAfterShutdown(CapturedOutput output) throws Exception {
-		ClientResources resources = ClientResources.builder().nettyCustomizer(new HandshakeTimeoutCustomizer()).build();
+		ClientResources resources = ClientResources.builder()
+			.nettyCustomizer(new HandshakeTimeoutCustomizer())
+			.threadFactoryProvider((name) -> new DefaultThreadFactory("refused-" + name, true))
+			.build();
 		try {
 			RedisURI uri = RedisURI.create("127.0.0.1", PortAllocator.freePort());
 			uri.setTimeout(Duration.ofSeconds(1));
@@ -47,7 +51,8 @@ class HandshakeTimeoutCustomizerTests {
 		finally {
 			resources.shutdown().get();
 		}
-		assertThat(output).doesNotContain("Failed to submit a listener notification task");
+		// The clients of earlier tests can log the same error on their own threads.
+		assertThat(output).doesNotContainPattern("\\[refused-.*Failed to submit a listener notification task");
 	}
 
 }
