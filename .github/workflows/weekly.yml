@@ -1,4 +1,4 @@
-# Runs the stages that are too slow for every push. A release requires a passing run: see docs/internals/releasing.md.
+# Runs the stages that are too slow for every push.
 name: Weekly
 
 on:
@@ -10,14 +10,31 @@ permissions:
   contents: read
 
 jobs:
+  stages:
+    name: List the stages
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: list
+        shell: bash
+        run: |
+          names=$(.ci/run --list-weekly | jq -Rnc '[inputs]')
+          echo "names=$names" >>"$GITHUB_OUTPUT"
+
   stage:
     name: ${{ matrix.stage }}
+    needs: stages
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     strategy:
       fail-fast: false
       matrix:
-        stage: [valkey, database, comparison, races, model, soak, boot-release, boot-milestone]
+        stage: ${{ fromJSON(needs.stages.outputs.names) }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -46,6 +63,4 @@ jobs:
         uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.stage }}
-          path: |
-            **/target/surefire-reports
-            verification/system-tests/target/soak
+          path: target/ci
