@@ -39,8 +39,8 @@ final class TransactionBridge {
 		this.acquired.enable();
 	}
 
-	boolean isActive() {
-		return this.binding.isActive();
+	boolean canRollBack() {
+		return this.binding.canRollBack();
 	}
 
 	TransactionBinding binding() {

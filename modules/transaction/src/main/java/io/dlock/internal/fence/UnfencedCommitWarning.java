@@ -3,6 +3,8 @@ package io.dlock.internal.fence;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 
+import javax.sql.DataSource;
+
 import io.dlock.internal.fence.Fence.Result;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,9 +27,16 @@ public final class UnfencedCommitWarning {
 
 	private final String managerName;
 
+	private final String optIn;
+
 	private final AtomicBoolean logged = new AtomicBoolean();
 
-	public UnfencedCommitWarning(Object manager, String managerName) {
+	/**
+	 * Creates the warning for a manager.
+	 * @param optIn the setting that fences a data source that is not a plain pool
+	 */
+	public UnfencedCommitWarning(Object manager, String managerName, String optIn) {
+		this.optIn = optIn;
 		this.manager = manager;
 		this.managerName = managerName;
 	}
@@ -43,14 +52,22 @@ public final class UnfencedCommitWarning {
 		}
 		Logger logger = LoggerFactory.getLogger(GateHealth.LOGGER_PREFIX + this.managerName);
 		String name = transaction.getTransactionName();
+		DataSource dataSource = TransactionResources.dataSource(this.manager);
+		String obstacle = (dataSource != null) ? PlainPool.findObstacle(dataSource) : null;
+		String remedy = (obstacle != null)
+				? """
+						By default, dlock fences only a plain pool, but this DataSource is not one: %s. If each of its connections \
+						is one session of one database, and dlock may borrow one before a transaction, set %s"""
+					.formatted(obstacle, this.optIn)
+				: """
+						Set dlock.fence.table. Configure a custom EntityManagerFactory with a DataSource and a JpaVendorAdapter. \
+						JTA transactions cannot be fenced, nor can those whose manager hides its connection from Spring""";
 		logger.warn(
 				"""
-						Transaction '{}' of manager '{}' ran under lock '{}' but was not fenced, so two overlapping holders can both \
-						commit. Set dlock.fence.table, and list the DataSource bean of each manager in dlock.fence.data-sources. \
-						Configure a custom EntityManagerFactory with a listed DataSource and a JpaVendorAdapter. JTA transactions \
-						cannot be fenced, nor can those whose manager hides its connection from Spring. If this manager needs no \
-						fencing, set logging.level.{}=off""",
-				name.isEmpty() ? "(unnamed)" : name, this.managerName, key, logger.getName());
+						Transaction '{}' of manager '{}' ran under lock '{}' but was not fenced, so a delayed commit can overwrite \
+						the next holder's work. {}. A table applies to the primary DataSource, or to those in \
+						dlock.fence.data-sources. If this manager needs no fencing, set logging.level.{}=off""",
+				name.isEmpty() ? "(unnamed)" : name, this.managerName, key, remedy, logger.getName());
 	}
 
 	private boolean isUnfenced(TransactionExecution transaction, Set<Result> results) {

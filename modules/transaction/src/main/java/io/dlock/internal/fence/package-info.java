@@ -4,6 +4,8 @@
  * <p>
  * Suggested reading order:
  * <ol>
+ * <li>{@link io.dlock.internal.fence.PlainPool} decides whether a data source is fenced
+ * by default.
  * <li>{@link io.dlock.internal.fence.CommitGate} is the default, and makes the next
  * holder wait for a commit that is under way.
  * <li>{@link io.dlock.internal.fence.JdbcFence} replaces it if there is a fence table. It
@@ -14,7 +16,8 @@
  * Spring-managed transactions, and {@code UnfencedCommitWarning} reports those that no
  * fence covers.
  * <li>{@link io.dlock.internal.fence.Snapshots} detects a lock that comes too late for
- * the snapshot of its transaction.
+ * the snapshot of its transaction, and {@link io.dlock.internal.fence.CallbackWrites} a
+ * write that follows its end. These two probes run on any data source.
  * <li>{@code FenceTableVerifier} checks the table of {@code dlock.fence.table} at
  * startup.
  * </ol>
@@ -39,10 +42,10 @@
  * <li>MySQL's locks are exclusive and belong to the session. Each key therefore has eight
  * lanes, and a connection that fails to release its locks is closed. The gate is off if
  * JPA returns its connection during the commit.
- * <li>Like the table of the JDBC store, the gate is off by default except for
- * {@code TestedConnections}. It also needs an official driver, and no proxy may map the
- * connection to other sessions. The idle timeout could otherwise end some shards of a
- * transaction, while the others commit.
+ * <li>Like the table of the JDBC store, the gate is off by default except for the
+ * {@code TestedConnections} of a plain pool. It also needs an official driver, and no
+ * proxy may map the connection to other sessions. The idle timeout could otherwise end
+ * some shards of a transaction, while the others commit.
  * <li>Only an error that shows advisory locks to be unavailable turns the gate off. Any
  * other rejects the transaction, even if the application catches the exception.
  * <li>The gate cannot detect a snapshot that is older than the lock, which is why late
@@ -77,12 +80,13 @@
  * <p>
  * Without a baseline, only tokens are compared, so a later holder can commit without
  * having seen an earlier one's changes. That happens if a lazy router selects its target
- * inside the transaction. If the lock is acquired inside a transaction above
- * {@code READ_COMMITTED}, the snapshot serves as the baseline. It does not cover values
- * that pass to a later transaction, nor a MySQL transaction that lowers its level, reads
- * in a savepoint that it rolls back, or continues after a deadlock. In PostgreSQL, such a
- * transaction relies on the check of another one of its lease that commits meanwhile, and
- * one that becomes read-only after writing is not checked.
+ * inside the transaction, or if MySQL's late lock has been accepted. If the lock is
+ * otherwise acquired inside a transaction above {@code READ_COMMITTED}, the snapshot
+ * serves as the baseline. It does not cover values that pass to a later transaction, nor
+ * a MySQL transaction that lowers its level, reads in a savepoint that it rolls back, or
+ * continues after a deadlock. In PostgreSQL, such a transaction relies on the check of
+ * another one of its lease that commits meanwhile, and one that becomes read-only after
+ * writing is not checked.
  *
  * <h2>Preparing a lease</h2>
  * <p>

@@ -7,12 +7,16 @@ import java.util.function.Supplier;
 import javax.sql.DataSource;
 
 import io.dlock.internal.fence.CommitGate;
+import io.dlock.internal.fence.PlainPool;
 import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.fence.TransactionResources;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Selects the fence of each data source: its table for the connections to which that
- * applies, and otherwise a commit gate. This class is thread-safe.
+ * applies, and otherwise a commit gate. A data source that is not a {@link PlainPool} has
+ * no gate, unless the application has asked for gates or has given it a table. This class
+ * is thread-safe.
  */
 final class FenceSelection {
 
@@ -25,11 +29,14 @@ final class FenceSelection {
 
 	private final GatePolicy policy;
 
+	private final @Nullable String storeTable;
+
 	private volatile boolean tablesSuffice = true;
 
-	FenceSelection(Supplier<List<TransactionFence>> tables, GatePolicy policy) {
+	FenceSelection(Supplier<List<TransactionFence>> tables, GatePolicy policy, @Nullable String storeTable) {
 		this.tables = tables;
 		this.policy = policy;
+		this.storeTable = storeTable;
 	}
 
 	void keepGatesBesideTables() {
@@ -51,14 +58,29 @@ final class FenceSelection {
 	}
 
 	private TransactionFence createGate(String name, DataSource dataSource, boolean locksKeys) {
-		return new TransactionFence(new CommitGate(name, dataSource, locksKeys, this.policy == GatePolicy.IF_TESTED,
-				(connection) -> this.tablesSuffice && TransactionFence.anyAppliesTo(tables(), dataSource, connection)),
+		boolean isDefault = this.policy == GatePolicy.IF_TESTED;
+		CommitGate gate = new CommitGate(name, dataSource, locksKeys, isDefault ? optIn() : null,
+				(connection) -> this.tablesSuffice && TransactionFence.anyAppliesTo(tables(), dataSource, connection));
+		boolean enabled = !isDefault || PlainPool.findObstacle(dataSource) == null;
+		return new TransactionFence(
+				() -> (enabled || tables().stream().map(TransactionFence::dataSource).anyMatch(dataSource::equals))
+						? gate : null,
 				dataSource);
+	}
+
+	/**
+	 * Returns the setting that fences any data source. Advisory locks would not exclude
+	 * an instance that uses the store's table.
+	 */
+	String optIn() {
+		return (this.storeTable != null)
+				? "dlock.fence.table=" + this.storeTable + ", which every target database must then have"
+				: "dlock.fence.advisory-locks=true or, for a database without advisory locks, dlock.fence.table";
 	}
 
 	/** Returns whether the application expects its transactions to be fenced. */
 	boolean isEnabled() {
-		return this.policy != GatePolicy.NEVER || !tables().isEmpty();
+		return this.policy != GatePolicy.NEVER || this.storeTable != null || !tables().isEmpty();
 	}
 
 	List<TransactionFence> tables() {

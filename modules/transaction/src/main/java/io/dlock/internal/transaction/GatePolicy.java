@@ -5,7 +5,7 @@ public enum GatePolicy {
 
 	NEVER,
 
-	/** Only through the pools, wrappers and drivers that dlock tests. */
+	/** Only through the tested connections of a plain pool. */
 	IF_TESTED,
 
 	/** Through any wrapper around an official driver. */

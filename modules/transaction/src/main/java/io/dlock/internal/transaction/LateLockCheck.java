@@ -1,5 +1,6 @@
 package io.dlock.internal.transaction;
 
+import java.sql.Connection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -14,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
+import org.springframework.dao.DataAccessException;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.support.ResourceTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -49,12 +51,21 @@ final class LateLockCheck {
 		this.policy = policy;
 	}
 
-	/** Checks a lock that is about to join the current transaction. */
-	void beforeJoin(String key, Object manager, boolean afterCompletion) {
-		if (JDBC_PRESENT && this.policy != LateLockPolicy.ALLOW) {
-			report(TransactionSynchronizationManager.getCurrentTransactionName(), key,
-					Snapshots.checkTransaction(key, manager, this.fences.tables()), afterCompletion);
+	/**
+	 * Checks a lock that is about to join the current transaction. A transaction that
+	 * declares its isolation level accepts its snapshot, which only a table has to know.
+	 * @return whether the lock is known to be late, but has been accepted
+	 */
+	boolean beforeJoin(String key, Object manager, @Nullable Integer declared, boolean afterCompletion) {
+		if (!JDBC_PRESENT || (declared != null
+				&& (declared != Connection.TRANSACTION_REPEATABLE_READ || this.fences.tables().isEmpty()))) {
+			return false;
 		}
+		RuntimeException rejection = Snapshots.checkTransaction(key, manager);
+		if (declared == null) {
+			report(TransactionSynchronizationManager.getCurrentTransactionName(), key, rejection, afterCompletion);
+		}
+		return rejection != null;
 	}
 
 	/**
@@ -62,7 +73,7 @@ final class LateLockCheck {
 	 * The result matters only if one of them begins a transaction under these leases.
 	 */
 	void beforeUse(List<TransactionLeaseView> leases) {
-		if (JPA_PRESENT && this.policy != LateLockPolicy.ALLOW) {
+		if (JPA_PRESENT) {
 			LoadedEntities.forEachIdleConnection((factory, connection) -> {
 				RuntimeException rejection = Snapshots.checkNextTransaction(leases.getFirst().key(), factory,
 						connection);
@@ -98,7 +109,7 @@ final class LateLockCheck {
 		if (rejection == null) {
 			return;
 		}
-		if (this.policy != LateLockPolicy.LOG && !afterCompletion) {
+		if (!afterCompletion && (this.policy != LateLockPolicy.LOG || rejection instanceof DataAccessException)) {
 			throw rejection;
 		}
 		if (LateLockSite.of(transaction, key).addTo(this.loggedSites)) {

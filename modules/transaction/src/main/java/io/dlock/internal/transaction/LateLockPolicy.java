@@ -7,9 +7,6 @@ public enum LateLockPolicy {
 	REJECT,
 
 	/** Each site is logged once, and the transaction proceeds. */
-	LOG,
-
-	/** JDBC transactions are not checked, as if a fence table covered them. */
-	ALLOW
+	LOG
 
 }

@@ -1,5 +1,6 @@
 package io.dlock.internal.transaction;
 
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -62,14 +63,35 @@ final class TransactionSelector {
 			return current;
 		}
 		for (TransactionState enclosing : transactions.all().reversed()) {
-			TransactionExecution execution = enclosing.execution();
-			if (execution != null && enclosing.isRegistered() && !isExcluded(execution)
-					&& commitsWork(enclosing, resource)
-					&& !(LateLockCheck.JDBC_PRESENT && TransactionResources.isSuspended(execution))) {
+			if (mayKeepLocks(enclosing, resource)
+					&& !isSuspended(Objects.requireNonNull(enclosing.execution()), resource, current == null)) {
 				return enclosing;
 			}
 		}
 		return null;
+	}
+
+	/**
+	 * Returns whether an enclosing transaction may keep the locks for work on a resource.
+	 * @param resource null for any resource
+	 */
+	boolean mayKeepLocks(TransactionState enclosing, @Nullable Object resource) {
+		TransactionExecution execution = enclosing.execution();
+		return execution != null && enclosing.isRegistered() && !isExcluded(execution)
+				&& commitsWork(enclosing, resource);
+	}
+
+	/**
+	 * JTA binds no resource to the thread, so its transaction counts as suspended in any
+	 * scope without a transaction.
+	 */
+	private static boolean isSuspended(TransactionExecution transaction, @Nullable Object resource,
+			boolean inEmptyScope) {
+		if (resource instanceof Class) {
+			return inEmptyScope;
+		}
+		return (resource != null && !TransactionSynchronizationManager.hasResource(resource))
+				|| (LateLockCheck.JDBC_PRESENT && TransactionResources.isSuspended(transaction));
 	}
 
 	private @Nullable TransactionState current(ThreadTransactions transactions) {

@@ -37,7 +37,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
  */
 class JdbcFenceTests {
 
-	private static final Options OPTIONS = new Options(false, "");
+	private static final Options OPTIONS = new Options(false, (_) -> null, "");
 
 	private static final Duration TIMEOUT = Duration.ofSeconds(20);
 

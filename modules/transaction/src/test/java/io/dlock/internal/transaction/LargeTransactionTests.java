@@ -8,6 +8,7 @@ import io.dlock.DistributedLock;
 import io.dlock.Lease;
 import io.dlock.LockOptions;
 import io.dlock.StaleLockException;
+import io.dlock.internal.core.LeaseControl;
 import io.dlock.internal.core.TransactionLeaseView;
 import io.dlock.internal.testsupport.InMemoryLocks;
 import org.junit.jupiter.api.AfterEach;
@@ -32,6 +33,7 @@ import static org.mockito.BDDMockito.then;
 import static org.mockito.Mockito.clearInvocations;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.spy;
+import static org.mockito.Mockito.withSettings;
 
 /**
  * Tests that the cost of a locked call does not grow with the size of its transaction.
@@ -71,7 +73,8 @@ class LargeTransactionTests {
 				lockAndUnlock("item:" + i);
 			}
 			TransactionLeaseView observed = spy(this.binding.boundLeases("item:19").get(0));
-			this.binding.bind(List.of(observed), (_) -> mock(Lease.class));
+			this.binding.bind(List.of(observed),
+					(_) -> mock(Lease.class, withSettings().extraInterfaces(LeaseControl.class)));
 			clearInvocations(observed);
 			inTransaction(propagation, () -> lockAndUnlock("work"));
 			then(observed).shouldHaveNoInteractions();
@@ -84,7 +87,8 @@ class LargeTransactionTests {
 			inTransaction(Propagation.REQUIRED, () -> {
 				lockAndUnlock("item");
 				TransactionLeaseView observed = spy(this.binding.boundLeases("item").get(0));
-				this.binding.bind(List.of(observed), (_) -> mock(Lease.class));
+				this.binding.bind(List.of(observed),
+						(_) -> mock(Lease.class, withSettings().extraInterfaces(LeaseControl.class)));
 				unrelated.reportStaleToken(unrelated.fencingToken() + 1);
 				inTransaction(Propagation.NESTED, () -> lockAndUnlock("first"));
 				inTransaction(Propagation.NESTED, () -> lockAndUnlock("second"));
@@ -102,7 +106,8 @@ class LargeTransactionTests {
 		assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> inTransaction(Propagation.REQUIRED, () -> {
 			lockAndUnlock("item");
 			TransactionLeaseView observed = spy(this.binding.boundLeases("item").get(0));
-			this.binding.bind(List.of(observed), (_) -> mock(Lease.class));
+			this.binding.bind(List.of(observed),
+					(_) -> mock(Lease.class, withSettings().extraInterfaces(LeaseControl.class)));
 			lock.lock();
 			if (owner.equals("transaction")) {
 				lock.unlock();

@@ -46,7 +46,7 @@ class LeaseRevalidationTests {
 	private final TransactionTemplate transaction = new TransactionTemplate();
 
 	private final SpringTransactionBinding binding = new SpringTransactionBinding(List::of,
-			new BindingSettings(Duration.ofHours(1), true, GatePolicy.NEVER, false, LateLockPolicy.REJECT));
+			new BindingSettings(Duration.ofHours(1), true, GatePolicy.NEVER, null, false, LateLockPolicy.REJECT));
 
 	@BeforeEach
 	void start() {

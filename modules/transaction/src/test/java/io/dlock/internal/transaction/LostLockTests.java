@@ -262,19 +262,18 @@ class LostLockTests {
 		}
 	}
 
-	/** The inner scope releases the lock before the outer transaction commits. */
 	@ParameterizedTest
 	@EnumSource(names = { "REQUIRES_NEW", "NOT_SUPPORTED" })
-	void commitFailsWhenEnclosingLockWasReleasedInInnerScope(Propagation inner) {
+	void unlockInInnerScopeKeepsLockUntilOuterCommit(Propagation inner) {
 		DistributedLock lock = this.locks.obtain("work");
 		lock.lock();
-		assertThatExceptionOfType(IllegalMonitorStateException.class)
-			.isThrownBy(() -> inTransaction(Propagation.REQUIRED, () -> {
-				pay();
-				inTransaction(inner, lock::unlock);
-			}))
-			.withMessageContaining("'work'");
-		assertThat(payments()).isZero();
+		inTransaction(Propagation.REQUIRED, () -> {
+			pay();
+			inTransaction(inner, lock::unlock);
+			assertThat(this.locks.holder("work")).isPresent();
+		});
+		assertThat(payments()).isOne();
+		assertThat(this.locks.holder("work")).isEmpty();
 	}
 
 	/**

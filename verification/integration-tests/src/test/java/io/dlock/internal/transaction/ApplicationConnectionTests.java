@@ -4,6 +4,7 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
+import java.sql.Driver;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.ArrayList;
@@ -20,6 +21,8 @@ import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -44,18 +47,22 @@ import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
+import org.springframework.jdbc.datasource.SimpleDriverDataSource;
 import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static org.mockito.Mockito.mock;
 
 /**
  * Tests that dlock assumes nothing about what lies behind the application's connections,
@@ -138,7 +145,40 @@ class ApplicationConnectionTests {
 		assertThat(orderCount(server.url())).isEqualTo(2);
 		// The check for a late lock assigns a variable its own value.
 		assertThat(this.statements).allMatch((sql) -> sql.startsWith("INSERT INTO orders") || sql.startsWith("SET@@t"));
+		assertThat(output).containsOnlyOnce("was not fenced")
+			.contains(ApplicationConnectionTests.class.getName() + "$")
+			.contains(
+					store.equals("jdbc") ? "set dlock.fence.table=dlock_fence" : "set dlock.fence.advisory-locks=true");
+	}
+
+	@Test
+	void untestedDriverBelowPlainPoolIsNotFenced(CapturedOutput output) {
+		DataSource untested = wrap(new DriverManagerDataSource(server.url(), "dlock", ""));
+		DataSource dataSource = new SimpleDriverDataSource(
+				mock(Driver.class,
+						(call) -> call.getMethod().getName().equals("connect") ? untested.getConnection() : null),
+				server.url());
+		start("redis", dataSource, new JdbcTransactionManager(dataSource));
+		this.lock.run(() -> inTransaction(this::order));
+		assertThat(this.statements).containsExactly("INSERT INTO orders VALUES (1)");
 		assertThat(output).containsOnlyOnce("A delayed commit").contains(UnknownWrapper.class.getName());
+	}
+
+	/** Open-in-view binds the entity manager of only one persistence unit. */
+	@Test
+	void secondPersistenceUnitOnSamePoolIsFenced() {
+		HikariDataSource pool = pool(server.url());
+		EntityManagerFactory viewed = hibernate(pool, false).getEntityManagerFactory();
+		start("jdbc", pool, hibernate(pool, false));
+		long version = fenceVersion();
+		try (EntityManager idle = viewed.createEntityManager()) {
+			TransactionSynchronizationManager.bindResource(viewed, new EntityManagerHolder(idle));
+			this.lock.run(() -> inTransaction(this::order));
+		}
+		finally {
+			TransactionSynchronizationManager.unbindResource(viewed);
+		}
+		assertThat(fenceVersion()).isGreaterThan(version);
 	}
 
 	@ParameterizedTest
@@ -154,7 +194,7 @@ class ApplicationConnectionTests {
 			.noneMatch((sql) -> sql.contains("idle_in_transaction") || sql.contains("@dlock_wait")))
 			.as("%s", this.statements)
 			.isEqualTo(keepsTimeout);
-		assertThat(output).doesNotContain("A delayed commit");
+		assertThat(output).doesNotContain("A delayed commit", "was not fenced");
 	}
 
 	@Test
@@ -166,7 +206,7 @@ class ApplicationConnectionTests {
 				return ApplicationConnectionTests.this.tenantSelected ? tenant.getConnection() : super.getConnection();
 			}
 		};
-		start("jdbc", router, new JdbcTransactionManager(router));
+		start("jdbc", router, new JdbcTransactionManager(router), "dlock.fence.advisory-locks=true");
 		this.lock.run(() -> inTransaction(this::order));
 		long version = fenceVersion();
 		assertThat(version).isPositive();
@@ -201,7 +241,7 @@ class ApplicationConnectionTests {
 		router.setTargetDataSources(
 				Map.of(false, withoutAutoCommit(pool(server.url())), true, withoutAutoCommit(pool(tenantUrl()))));
 		router.afterPropertiesSet();
-		start(store, pool(server.url()), delayingHibernate(router));
+		start(store, pool(server.url()), hibernate(router, true), "dlock.fence.advisory-locks=true");
 		Runnable orderForTenant = () -> {
 			this.tenantSelected = true;
 			new JdbcTemplate(router).update("INSERT INTO orders VALUES (1)");
@@ -211,8 +251,8 @@ class ApplicationConnectionTests {
 		inTransaction(() -> this.lock.run(orderForTenant::run));
 		assertThat(orderCount(tenantUrl())).isEqualTo(2);
 		assertThat(orderCount(server.url())).isZero();
-		if (this.database.equals("postgres")) { // MySQL's locks apply to the whole
-												// server.
+		// MySQL's locks apply to the whole server.
+		if (this.database.equals("postgres")) {
 			assertThat(output).containsOnlyOnce("selected its database too late");
 		}
 	}
@@ -220,7 +260,7 @@ class ApplicationConnectionTests {
 	@Test
 	void transactionThatWaitsBeforeItsFirstStatementOccupiesNoConnection(CapturedOutput output) throws Exception {
 		HikariDataSource pool = withoutAutoCommit(pool(server.url()));
-		start("redis", pool, delayingHibernate(pool));
+		start("redis", pool, hibernate(pool, true));
 		Thread waiter;
 		try (var _ = this.lock.acquire()) {
 			waiter = Thread.ofPlatform().start(() -> inTransaction(() -> this.lock.run(this::order)));
@@ -233,12 +273,12 @@ class ApplicationConnectionTests {
 		assertThat(output).doesNotContain("io.dlock.unfenced");
 	}
 
-	private JpaTransactionManager delayingHibernate(DataSource dataSource) {
+	private JpaTransactionManager hibernate(DataSource dataSource, boolean delaysConnection) {
 		LocalContainerEntityManagerFactoryBean factory = new LocalContainerEntityManagerFactoryBean();
 		factory.setDataSource(dataSource);
 		factory.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
 		factory.setManagedTypes(PersistenceManagedTypes.of());
-		factory.setJpaPropertyMap(Map.of("hibernate.connection.provider_disables_autocommit", "true"));
+		factory.setJpaPropertyMap(Map.of("hibernate.connection.provider_disables_autocommit", delaysConnection));
 		factory.afterPropertiesSet();
 		this.resources.add(factory::destroy);
 		return new JpaTransactionManager(factory.getObject());

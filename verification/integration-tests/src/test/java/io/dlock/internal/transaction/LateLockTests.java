@@ -7,6 +7,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 
 import javax.sql.DataSource;
 
@@ -15,6 +17,7 @@ import io.dlock.Lease;
 import io.dlock.LeaseGroup;
 import io.dlock.LockOptions;
 import io.dlock.LockRegistry;
+import io.dlock.StaleLockException;
 import io.dlock.annotation.WithLock;
 import io.dlock.testing.DatabaseServer;
 import io.dlock.testing.RedisServer;
@@ -34,6 +37,7 @@ import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
 import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.mybatis.spring.SqlSessionFactoryBean;
 import org.mybatis.spring.SqlSessionTemplate;
@@ -44,8 +48,10 @@ import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.dao.DataAccessException;
+import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.Propagation;
@@ -86,12 +92,14 @@ class LateLockTests {
 		defaultContext = start("spring.datasource.hikari.minimum-idle=1");
 	}
 
-	private static ConfigurableApplicationContext start(String property) {
+	private static ConfigurableApplicationContext start(String... properties) {
 		return TestApplication
 			.builder(TestApplication.Application.class, FencedDataSourceTests.Application.class, Teller.class)
-			.run("--dlock.store=redis", "--dlock.host=127.0.0.1", "--dlock.port=" + redis.port(),
-					"--spring.datasource.url=" + server.url(), "--spring.datasource.username=dlock",
-					"--spring.autoconfigure.exclude=", "--" + property);
+			.properties("dlock.store=redis", "dlock.port=" + redis.port(), "spring.datasource.url=" + server.url(),
+					"spring.datasource.username=dlock")
+			.run(Stream.concat(Stream.of("spring.autoconfigure.exclude="), Stream.of(properties))
+				.map("--"::concat)
+				.toArray(String[]::new));
 	}
 
 	@AfterParameterizedClassInvocation
@@ -274,10 +282,118 @@ class LateLockTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(strings = { "spring.datasource.hikari.transaction-isolation=TRANSACTION_READ_COMMITTED",
-			"dlock.fence.table=dlock_fence" })
-	void poolAtReadCommittedOrFenceTableIsAccepted(String property) {
+	@ValueSource(strings = { "dlock.store=jdbc", "dlock.fence.table=dlock_fence" })
+	void fenceTableHasSameRule(String table) {
+		Runnable increment = () -> teller().run(() -> jdbc().update("UPDATE account SET balance = balance + 1"));
+		try (ConfigurableApplicationContext started = start(table)) {
+			this.context = started;
+			increment.run(); // The tables must be older than a snapshot.
+			clearAccount();
+			assertThatIllegalStateException().isThrownBy(() -> transaction().executeWithoutResult((_) -> {
+				deposit();
+				assertThatIllegalStateException().isThrownBy(increment::run);
+			})).withMessageContaining("already executed");
+			TransactionTemplate declared = transaction();
+			declared.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
+			afterStaleRead(declared, increment);
+		}
+		try (ConfigurableApplicationContext started = start(table, "dlock.fence.late-locks=log")) {
+			this.context = started;
+			afterStaleRead(transaction(), increment);
+		}
+		assertThat(balance()).isEqualTo(202);
+	}
+
+	/** No check has seen the outer transaction, so only the table can reject it. */
+	@Test
+	void fenceTableRejectsStaleSnapshotIfInnerScopeHasLocked() {
+		try (ConfigurableApplicationContext started = start("dlock.store=jdbc")) {
+			this.context = started;
+			teller().run(this::read);
+			TransactionTemplate inner = transaction();
+			inner.setPropagationBehavior(TransactionDefinition.PROPAGATION_NOT_SUPPORTED);
+			assertThatExceptionOfType(StaleLockException.class).isThrownBy(() -> afterStaleRead(transaction(), () -> {
+				inner.executeWithoutResult((_) -> lock("account").lock());
+				deposit();
+				lock("account").unlock();
+			}));
+		}
+		assertThat(balance()).isEqualTo(100);
+	}
+
+	@Test
+	void listenerCanLockAfterConnectionOfEndedTransactionHasClosed() {
+		transaction().executeWithoutResult((_) -> {
+			long session = jdbc().queryForObject("SELECT CONNECTION_ID()", Long.class);
+			Position.AFTER_COMPLETION.run(() -> {
+				server.execute("KILL " + session);
+				lock("account").run(() -> teller().runInNewTransaction(this::deposit));
+			});
+		});
+		assertThat(balance()).isOne();
+	}
+
+	/** The inner transaction of another manager determines the thread's settings. */
+	@Test
+	void settingsOfJoinedTransactionApply() {
+		TransactionTemplate other = new TransactionTemplate(
+				new DataSourceTransactionManager(new DriverManagerDataSource("jdbc:h2:mem:")));
+		this.context.getBean(SpringTransactionBinding.class)
+			.register((DataSourceTransactionManager) other.getTransactionManager(), "other");
+		Runnable increment = () -> other
+			.executeWithoutResult((_) -> teller().run(() -> jdbc().update("UPDATE account SET balance = balance + 1")));
+		TransactionTemplate declared = transaction();
+		declared.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
+		afterStaleRead(declared, increment);
+		other.setReadOnly(true);
+		assertThatIllegalStateException().isThrownBy(() -> afterStaleRead(transaction(), increment));
+		assertThat(balance()).isEqualTo(201);
+	}
+
+	/** Simulates a driver that reconnects, and thereby discards the transaction. */
+	@ParameterizedTest
+	@CsvSource({ "08S02, dlock.fence.late-locks=log",
+			"25S03, spring.datasource.hikari.transaction-isolation=TRANSACTION_READ_COMMITTED" })
+	void failedConnectionIsReportedWhateverThePolicy(String state, String property) {
 		try (ConfigurableApplicationContext started = start(property)) {
+			this.context = started;
+			TransactionTemplate transaction = observedTransaction((sql) -> {
+				if (sql.contains("_read_only =")) {
+					throw new SQLException("Reconnected", state);
+				}
+			});
+			Runnable lock = () -> lock("account").run(Thread::onSpinWait);
+			assertThatExceptionOfType(DataAccessResourceFailureException.class)
+				.isThrownBy(() -> transaction.executeWithoutResult((_) -> {
+					new JdbcTemplate(dataSource(transaction)).update("UPDATE account SET balance = 1");
+					assertThatExceptionOfType(DataAccessResourceFailureException.class).isThrownBy(lock::run);
+				}));
+			assertThatExceptionOfType(DataAccessResourceFailureException.class)
+				.isThrownBy(() -> transaction.executeWithoutResult((_) -> Position.AFTER_COMMIT.run(lock)));
+			assertThat(balance()).isZero();
+			assertThat(locks().holder("account")).isEmpty();
+		}
+	}
+
+	@Test
+	void failedProbeForWritesOfCallbackIsReportedAndReleasesLocks(CapturedOutput output) {
+		AtomicBoolean failing = new AtomicBoolean();
+		observedTransaction((_) -> {
+			if (failing.get()) {
+				throw new SQLException("Reconnected", "08S02");
+			}
+		}).executeWithoutResult((_) -> {
+			List.of("a", "b").forEach((key) -> lock(key).run(Thread::onSpinWait));
+			failing.set(true);
+		});
+		assertThat(output).contains("the writes of callbacks are lost");
+		assertThat(List.of("a", "b")).allSatisfy((key) -> assertThat(locks().holder(key)).isEmpty());
+	}
+
+	@Test
+	void poolAtReadCommittedIsAccepted() {
+		try (ConfigurableApplicationContext started = start(
+				"spring.datasource.hikari.transaction-isolation=TRANSACTION_READ_COMMITTED")) {
 			this.context = started;
 			transaction().executeWithoutResult((status) -> {
 				deposit();

@@ -15,7 +15,7 @@ public final class TestBindings {
 	/** Returns a binding without revalidation, commit gates or the entity check. */
 	public static SpringTransactionBinding create(Supplier<List<TransactionFence>> fences, Duration releaseTimeout) {
 		return new SpringTransactionBinding(fences,
-				new BindingSettings(releaseTimeout, false, GatePolicy.NEVER, false, LateLockPolicy.REJECT));
+				new BindingSettings(releaseTimeout, false, GatePolicy.NEVER, null, false, LateLockPolicy.REJECT));
 	}
 
 }

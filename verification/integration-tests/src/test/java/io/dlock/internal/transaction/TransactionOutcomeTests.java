@@ -48,6 +48,7 @@ import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.vendor.HibernateJpaDialect;
+import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionStatus;
 import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.TransactionTimedOutException;
@@ -153,6 +154,19 @@ class TransactionOutcomeTests {
 				await("release with fault " + fault).until(() -> !application.context.isHeld(KEY));
 			}
 		}
+	}
+
+	@ParameterizedTest
+	@EnumSource
+	void suspendedTransactionKeepsNoLockOfLaterOne(Manager manager) {
+		TransactionalApplication application = applications.get(manager);
+		TransactionTemplate suspending = new TransactionTemplate(
+				application.context.beans.getBean(PlatformTransactionManager.class));
+		suspending.setPropagationBehavior(Propagation.NOT_SUPPORTED.value());
+		application.service.inTransaction(() -> suspending.executeWithoutResult((_) -> {
+			application.service.required(Thread::onSpinWait);
+			assertThat(application.context.isHeld(KEY)).isFalse();
+		}));
 	}
 
 	private static boolean isSupported(Manager manager, Propagation propagation, Position position) {

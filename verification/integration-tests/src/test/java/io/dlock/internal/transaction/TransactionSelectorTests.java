@@ -92,6 +92,12 @@ class TransactionSelectorTests {
 		inTransaction("orders", () -> assertHeldAfter(() -> inTransaction("resourceless", lock)));
 	}
 
+	@Test
+	void transactionWithoutResourceCommitsAfterUnlock() {
+		this.locks.obtain("order").lock();
+		inTransaction("resourceless", () -> assertReleasedAfter(this.locks.obtain("order")::unlock));
+	}
+
 	private void assertHeldAfter(Runnable call) {
 		call.run();
 		assertThat(this.locks.holder("order")).isPresent();

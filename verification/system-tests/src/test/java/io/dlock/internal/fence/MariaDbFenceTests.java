@@ -34,7 +34,7 @@ import static org.mockito.Mockito.verify;
 @Tag("weekly")
 class MariaDbFenceTests {
 
-	private static final Options OPTIONS = new Options(false, "");
+	private static final Options OPTIONS = new Options(false, (_) -> null, "");
 
 	@Test
 	void statementsDoNotDependOnDefaultLocale() throws SQLException {

@@ -39,6 +39,7 @@ import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
+import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -59,18 +60,22 @@ final class BlockingInstance extends Instance {
 
 	@Override
 	void update(Manager database, String sql) {
-		new JdbcTemplate(pool(database)).update(sql);
+		new JdbcTemplate(dataSource(database)).update(sql);
 	}
 
 	@Override
 	List<String> query(Manager database, String sql) {
-		return new JdbcTemplate(pool(database)).queryForList(sql, String.class);
+		return new JdbcTemplate(dataSource(database)).queryForList(sql, String.class);
 	}
 
 	@Override
 	boolean usesConnection(Manager database) {
 		HikariPoolMXBean pool = pool(database).getHikariPoolMXBean();
 		return pool != null && pool.getActiveConnections() > 0;
+	}
+
+	private DataSource dataSource(Manager database) {
+		return this.context.getBean((database == Manager.FIRST) ? "firstSource" : "secondSource", DataSource.class);
 	}
 
 	private HikariDataSource pool(Manager database) {
@@ -82,6 +87,8 @@ final class BlockingInstance extends Instance {
 		TransactionTemplate template = new TransactionTemplate(
 				this.context.getBean(transaction.manager().name(), PlatformTransactionManager.class));
 		template.setPropagationBehavior(transaction.propagation().value());
+		template.setIsolationLevel(transaction.isolation().value());
+		template.setReadOnly(transaction.readOnly());
 		template.executeWithoutResult((_) -> body.run());
 	}
 
@@ -90,7 +97,14 @@ final class BlockingInstance extends Instance {
 		LockedMethods methods = this.context.getBean(Objects.requireNonNull(METHODS.get(transaction.manager())));
 		switch (transaction.propagation()) {
 			case REQUIRED -> methods.required(keys, body);
-			case REQUIRES_NEW -> methods.requiresNew(keys, body);
+			case REQUIRES_NEW -> {
+				if (transaction.isolation() == Isolation.REPEATABLE_READ) {
+					methods.requiresNewAtRepeatableRead(keys, body);
+				}
+				else {
+					methods.requiresNew(keys, body);
+				}
+			}
 			case NESTED -> methods.nested(keys, body);
 			case MANDATORY -> methods.mandatory(keys, body);
 			case SUPPORTS -> methods.supports(keys, body);
@@ -191,6 +205,16 @@ final class BlockingInstance extends Instance {
 
 		@Bean
 		@Primary
+		DataSource firstSource(@Qualifier("firstPool") DataSource pool, @Value("${first.router}") String wrapper) {
+			return RecordingRouter.create(pool, wrapper);
+		}
+
+		@Bean
+		DataSource secondSource(@Qualifier("secondPool") DataSource pool, @Value("${second.router}") String wrapper) {
+			return RecordingRouter.create(pool, wrapper);
+		}
+
+		@Bean
 		HikariDataSource firstPool(@Value("${first.url}") String url) {
 			return pool(url);
 		}
@@ -227,7 +251,7 @@ final class BlockingInstance extends Instance {
 		}
 
 		@Bean("SECOND")
-		PlatformTransactionManager second(@Qualifier("secondPool") DataSource pool) {
+		PlatformTransactionManager second(@Qualifier("secondSource") DataSource pool) {
 			return new JdbcTransactionManager(pool);
 		}
 
@@ -255,6 +279,12 @@ final class BlockingInstance extends Instance {
 		@WithLock("#{#keys}")
 		@Transactional(propagation = Propagation.REQUIRES_NEW)
 		public void requiresNew(List<String> keys, Runnable body) {
+			body.run();
+		}
+
+		@WithLock("#{#keys}")
+		@Transactional(propagation = Propagation.REQUIRES_NEW, isolation = Isolation.REPEATABLE_READ)
+		public void requiresNewAtRepeatableRead(List<String> keys, Runnable body) {
 			body.run();
 		}
 

@@ -98,7 +98,7 @@ final class Comparison implements AutoCloseable {
 	/** Adds the models of the threads with dlock to a list. */
 	private @Nullable Fault compare(Program program, Duration timeout, List<TransactionModel> models)
 			throws InterruptedException {
-		Run actual = Run.withDlock(program, this.environment);
+		Run actual = Run.withDlock(program, this.environment, this.instances);
 		// Every other run has both threads on one instance, where they share a queue.
 		Instance second = this.instances.get(Math.floorMod(program.toString().hashCode(), 2));
 		boolean completed = actual.execute(List.of(this.instances.getFirst(), second), timeout);

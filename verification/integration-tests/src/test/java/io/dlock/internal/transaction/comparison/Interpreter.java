@@ -1,13 +1,16 @@
 package io.dlock.internal.transaction.comparison;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 
+import io.dlock.DistributedLock;
 import io.dlock.LockException;
 import io.dlock.StaleLockException;
 import io.dlock.internal.transaction.comparison.Step.Api;
@@ -19,15 +22,20 @@ import io.dlock.internal.transaction.comparison.Step.Lock;
 import io.dlock.internal.transaction.comparison.Step.LockedTransaction;
 import io.dlock.internal.transaction.comparison.Step.Mail;
 import io.dlock.internal.transaction.comparison.Step.Manager;
+import io.dlock.internal.transaction.comparison.Step.OvertakenDeposit;
 import io.dlock.internal.transaction.comparison.Step.Phase;
 import io.dlock.internal.transaction.comparison.Step.Postpone;
 import io.dlock.internal.transaction.comparison.Step.Read;
 import io.dlock.internal.transaction.comparison.Step.Transaction;
+import io.dlock.internal.transaction.comparison.Step.UnlockInside;
 import io.dlock.internal.transaction.comparison.Step.Write;
 import io.dlock.internal.transaction.comparison.TransactionModel.Physical;
+import io.dlock.testing.ThreadPerTask;
+import io.dlock.testing.Timing;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.core.Ordered;
+import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.annotation.Propagation;
 
 /**
@@ -35,6 +43,11 @@ import org.springframework.transaction.annotation.Propagation;
  * identified by its <em>path</em>, such as {@code 1.0.2}, which begins with its thread.
  */
 final class Interpreter {
+
+	static final ScopedValue<Interpreter> CURRENT = ScopedValue.newInstance();
+
+	/** Longer than the age at which a commit still trusts a response of the store. */
+	private static final Duration UNTIL_REVALIDATION = Duration.ofMillis(250);
 
 	final TransactionModel model = new TransactionModel();
 
@@ -53,7 +66,9 @@ final class Interpreter {
 
 	private final String thread;
 
-	private @Nullable RuntimeException latestCallbackFailure;
+	private final List<RuntimeException> callbackFailures = new CopyOnWriteArrayList<>();
+
+	private String position = "";
 
 	Interpreter(Run run, Instance instance, int thread) {
 		this.run = run;
@@ -63,7 +78,7 @@ final class Interpreter {
 
 	void run(List<Step> steps) {
 		try {
-			execute(this.thread, List.of(new Block(new Catch(), steps)));
+			ScopedValue.where(CURRENT, this).run(() -> execute(this.thread, List.of(new Block(new Catch(), steps))));
 		}
 		finally {
 			this.run.rendezvous.leave();
@@ -78,8 +93,16 @@ final class Interpreter {
 			if (this.run.aborted) {
 				throw new AssertionError("The run has stalled");
 			}
-			execute(parent + "." + i, steps.get(i));
+			String path = parent + "." + i;
+			this.position = "in " + path;
+			execute(path, steps.get(i));
+			this.position = "after " + path;
 		}
+	}
+
+	/** Returns the step that has begun or ended last. */
+	String position() {
+		return this.position;
 	}
 
 	private void execute(String path, Step step) {
@@ -91,12 +114,14 @@ final class Interpreter {
 			case Deposit(String key) -> callLocked(path,
 					new LockedTransaction(List.of(key), new Transaction(Manager.FIRST, Propagation.REQUIRES_NEW)),
 					() -> insert(path, Manager.FIRST, key + count(path, Manager.FIRST, key)));
+			case OvertakenDeposit(boolean repeatableRead) -> depositAndBeOvertaken(path, repeatableRead);
 			case Block(var construct, var steps) -> {
 				Runnable body = () -> execute(path, steps);
 				switch (construct) {
 					case Catch _ -> catchException(path, body);
 					case Postpone(Phase phase) -> postpone(path, phase, body);
 					case Lock lock -> lock(path, lock, body);
+					case UnlockInside scopes -> unlockInside(path, scopes, body);
 					case LockedTransaction method -> callLocked(path, method, body);
 					case Transaction transaction -> transact(path, transaction, body);
 				}
@@ -159,7 +184,7 @@ final class Interpreter {
 			}
 			catch (RuntimeException ex) {
 				this.trace.add(path + " failed with " + ex.getClass().getSimpleName());
-				this.latestCallbackFailure = ex;
+				this.callbackFailures.add(ex);
 				throw ex;
 			}
 		});
@@ -184,6 +209,67 @@ final class Interpreter {
 				this.instance.lock(lock.api(), lock.keys(), locked);
 			}
 		});
+	}
+
+	private void unlockInside(String path, UnlockInside scopes, Runnable body) {
+		Request request = new Request(path, List.of(scopes.key()), this.model.keepers(null));
+		request.run((onGrant) -> {
+			DistributedLock lock = this.run.isControl() ? null : this.instance.locks().obtain(scopes.key());
+			if (lock != null) {
+				BlockingInstance.await(() -> {
+					lock.lockInterruptibly();
+					return lock;
+				});
+			}
+			Runnable unlock = () -> {
+				this.model.keep(List.of(scopes.key()));
+				if (request.release() && lock != null) {
+					lock.unlock();
+				}
+			};
+			onGrant.run();
+			try {
+				transact(path, scopes.outer(), () -> {
+					this.model.keep(List.of(scopes.key()));
+					body.run();
+					transact(path + " unlock", scopes.inner(), unlock);
+				});
+			}
+			finally {
+				unlock.run();
+			}
+		});
+	}
+
+	/** The key belongs to this step alone, so the control needs no lock. */
+	private void depositAndBeOvertaken(String path, boolean repeatableRead) {
+		List<String> keys = List.of("lost-" + this.run.id + "-" + path);
+		Transaction separate = new Transaction(Manager.FIRST, Propagation.REQUIRES_NEW);
+		Transaction declared = repeatableRead
+				? new Transaction(Manager.FIRST, Propagation.REQUIRES_NEW, Isolation.REPEATABLE_READ, false) : separate;
+		Instance rival = this.run.rivalOf(this.instance);
+		Runnable overtake = () -> {
+			if (!this.run.isControl()) {
+				this.run.environment.loseLock().accept(keys.getFirst());
+			}
+			rival.call(keys, separate, () -> rival.update(Manager.FIRST,
+					"INSERT INTO work VALUES (%s, '%s rival')".formatted(this.run.id, path)));
+			Timing.sleep(this.run.isControl() ? Duration.ZERO : UNTIL_REVALIDATION);
+		};
+		Scope scope = new Scope(path, declared);
+		scope.overtaken = true;
+		try {
+			scope.run((_) -> this.instance.call(keys, declared, () -> scope.enter(() -> {
+				count(path, Manager.FIRST, path);
+				CompletableFuture.runAsync(overtake, ThreadPerTask.EXECUTOR).join();
+				insert(path, Manager.FIRST, path);
+			})));
+		}
+		finally {
+			if (scope.begun != null && scope.begun.committed) {
+				this.violations.add("Two holders have committed");
+			}
+		}
 	}
 
 	private void callLocked(String path, LockedTransaction method, Runnable body) {
@@ -213,7 +299,11 @@ final class Interpreter {
 
 		private final List<Physical> keepers;
 
+		private final List<ReentrantLock> ordinaryLocks = new ArrayList<>();
+
 		private final AtomicBoolean granted = new AtomicBoolean();
+
+		private boolean released;
 
 		Request(String path, List<String> keys, List<Physical> keepers) {
 			this.path = path;
@@ -224,7 +314,6 @@ final class Interpreter {
 		/** Runs a call, which runs its argument once it has the locks. */
 		void run(Consumer<Runnable> call) {
 			Interpreter.this.model.onRequest(this.keys, this.keepers);
-			List<ReentrantLock> ordinaryLocks = new ArrayList<>();
 			try {
 				BlockingInstance.await(() -> {
 					Interpreter.this.run.rendezvous.beforeRequest();
@@ -233,7 +322,7 @@ final class Interpreter {
 						for (String key : this.keys) {
 							// A reactive body reenters the lock on another thread.
 							if (!Interpreter.this.model.hasEntered(key)) {
-								ordinaryLocks.add(Interpreter.this.run.lockOrdinarily(key));
+								this.ordinaryLocks.add(Interpreter.this.run.lockOrdinarily(key));
 							}
 						}
 					}
@@ -249,9 +338,19 @@ final class Interpreter {
 			}
 			finally {
 				onGrant();
-				Interpreter.this.model.exit(this.keys);
-				ordinaryLocks.forEach(ReentrantLock::unlock);
+				release();
 			}
+		}
+
+		/** Returns false if the locks had already been released. */
+		boolean release() {
+			if (this.released) {
+				return false;
+			}
+			this.released = true;
+			Interpreter.this.model.exit(this.keys);
+			this.ordinaryLocks.forEach(ReentrantLock::unlock);
+			return true;
 		}
 
 		private void onGrant() {
@@ -286,6 +385,8 @@ final class Interpreter {
 
 		private boolean returned;
 
+		private boolean overtaken;
+
 		Scope(String path, Transaction declared) {
 			this.commitPath = path + " commit";
 			this.declared = declared;
@@ -297,7 +398,7 @@ final class Interpreter {
 				call.accept(this);
 			}
 			catch (RuntimeException ex) {
-				if (this.returned && isFromDlock(ex) && !ex.equals(Interpreter.this.latestCallbackFailure)
+				if (this.returned && isFromDlock(ex) && !Interpreter.this.callbackFailures.contains(ex)
 						&& !Interpreter.this.run.isControl()) {
 					onRefusal(ex);
 				}
@@ -315,7 +416,7 @@ final class Interpreter {
 				default -> false;
 			};
 			if (begins) {
-				Physical transaction = new Physical(this.declared.manager());
+				Physical transaction = new Physical(this.declared);
 				this.begun = transaction;
 				Interpreter.this.instance.synchronize(Ordered.HIGHEST_PRECEDENCE, (phase) -> {
 					transaction.ended = phase != Phase.BEFORE_COMMIT;
@@ -339,9 +440,9 @@ final class Interpreter {
 		private void onRefusal(RuntimeException refusal) {
 			boolean hadRefusedLock = isDoomed(this.begun, refusal);
 			boolean stale = this.begun != null && this.begun.lockedLate && refusal instanceof StaleLockException
-					&& Interpreter.this.run.environment.refusesStaleSnapshots(this.begun.manager);
+					&& Interpreter.this.run.environment.refusesStaleSnapshots(this.declared);
 			Interpreter.this.run.refusals.put(this.commitPath, refusal);
-			if (!hadRefusedLock && !stale) {
+			if (!hadRefusedLock && !stale && !this.overtaken) {
 				Interpreter.this.violations.add("Undocumented refusal of the commit: " + refusal);
 			}
 		}

@@ -13,7 +13,9 @@ import io.dlock.internal.transaction.comparison.Step.Construct;
 import io.dlock.internal.transaction.comparison.Step.Lock;
 import io.dlock.internal.transaction.comparison.Step.LockedTransaction;
 import io.dlock.internal.transaction.comparison.Step.Transaction;
+import io.dlock.internal.transaction.comparison.Step.UnlockInside;
 
+import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.annotation.Propagation;
 
 /**
@@ -48,9 +50,12 @@ record Program(List<List<Step>> threads) {
 
 	private static Stream<Construct> simplify(Construct construct) {
 		return switch (construct) {
-			case Transaction(var manager, var propagation) when propagation != Propagation.REQUIRED
-					&& propagation != Propagation.REQUIRES_NEW ->
-				Stream.of(new Transaction(manager, Propagation.REQUIRED));
+			case Transaction it when it.readOnly() || it.isolation() != Isolation.DEFAULT ->
+				Stream.of(new Transaction(it.manager(), it.propagation()));
+			case Transaction it when it.propagation() != Propagation.REQUIRED
+					&& it.propagation() != Propagation.REQUIRES_NEW ->
+				Stream.of(new Transaction(it.manager(), Propagation.REQUIRED));
+			case UnlockInside scopes -> Stream.of(scopes.outer());
 			case Lock(var api, var keys) when keys.size() > 1 ->
 				keys.stream().map((key) -> new Lock(api, List.of(key)));
 			case Lock(var api, var keys) when api != Api.CALLBACK -> Stream.of(new Lock(Api.CALLBACK, keys));

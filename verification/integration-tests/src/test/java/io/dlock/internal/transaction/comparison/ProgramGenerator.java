@@ -15,12 +15,15 @@ import io.dlock.internal.transaction.comparison.Step.Lock;
 import io.dlock.internal.transaction.comparison.Step.LockedTransaction;
 import io.dlock.internal.transaction.comparison.Step.Mail;
 import io.dlock.internal.transaction.comparison.Step.Manager;
+import io.dlock.internal.transaction.comparison.Step.OvertakenDeposit;
 import io.dlock.internal.transaction.comparison.Step.Phase;
 import io.dlock.internal.transaction.comparison.Step.Postpone;
 import io.dlock.internal.transaction.comparison.Step.Read;
 import io.dlock.internal.transaction.comparison.Step.Transaction;
+import io.dlock.internal.transaction.comparison.Step.UnlockInside;
 import io.dlock.internal.transaction.comparison.Step.Write;
 
+import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.annotation.Propagation;
 
 /**
@@ -57,7 +60,8 @@ final class ProgramGenerator {
 
 	private List<Step> thread() {
 		Manager manager = manager();
-		Construct outermost = chance(80) ? new Transaction(manager, Propagation.REQUIRED) : lock(manager, this.keys);
+		Construct outermost = chance(80) ? withSettings(new Transaction(manager, Propagation.REQUIRED))
+				: lock(manager, this.keys);
 		return List.of(block(outermost, manager, this.keys, 1));
 	}
 
@@ -71,7 +75,7 @@ final class ProgramGenerator {
 			construct = lock(current, keys);
 		}
 		else if (choice < 70) {
-			construct = transaction(current);
+			construct = withSettings(transaction(current));
 		}
 		else if (choice < 78) {
 			construct = new Catch();
@@ -85,6 +89,7 @@ final class ProgramGenerator {
 	private Step block(Construct construct, Manager outer, List<String> keys, int depth) {
 		Manager current = switch (construct) {
 			case Transaction transaction -> transaction.manager();
+			case UnlockInside scopes -> scopes.outer().manager();
 			case LockedTransaction method -> method.transaction().manager();
 			default -> outer;
 		};
@@ -116,10 +121,17 @@ final class ProgramGenerator {
 		if (choice < 88 && !keys.isEmpty()) {
 			return new Deposit(key(keys));
 		}
-		return (choice < 95) ? new Mail() : new Fail();
+		if (choice < 91 && !this.reactive) {
+			return new OvertakenDeposit(chance(50));
+		}
+		return (choice < 96) ? new Mail() : new Fail();
 	}
 
 	private Construct lock(Manager current, List<String> available) {
+		if (!this.reactive && chance(10)) {
+			return new UnlockInside(key(available), withSettings(transaction(current)),
+					new Transaction(manager(), pick(List.of(Propagation.values()))));
+		}
 		List<String> keys = Stream.generate(() -> key(available))
 			.limit(chance(80) ? 1 : 3)
 			.distinct()
@@ -143,6 +155,13 @@ final class ProgramGenerator {
 			return new Transaction(manager, Propagation.REQUIRED);
 		}
 		return new Transaction(manager, chance(35) ? Propagation.REQUIRES_NEW : pick(List.of(Propagation.values())));
+	}
+
+	/** Omits SERIALIZABLE, under which the threads would depend on each other. */
+	private Transaction withSettings(Transaction transaction) {
+		return new Transaction(transaction.manager(), transaction.propagation(),
+				chance(70) ? Isolation.DEFAULT : pick(List.of(Isolation.READ_COMMITTED, Isolation.REPEATABLE_READ)),
+				chance(10));
 	}
 
 	private Manager manager() {

@@ -107,9 +107,10 @@ final class ReactiveInstance extends Instance {
 
 	@Override
 	void transact(Transaction transaction, Runnable body) {
-		block(TransactionalOperator
-			.create(manager(transaction.manager()), new DefaultTransactionDefinition(transaction.propagation().value()))
-			.transactional(publisher(body)));
+		DefaultTransactionDefinition definition = new DefaultTransactionDefinition(transaction.propagation().value());
+		definition.setIsolationLevel(transaction.isolation().value());
+		definition.setReadOnly(transaction.readOnly());
+		block(TransactionalOperator.create(manager(transaction.manager()), definition).transactional(publisher(body)));
 	}
 
 	@Override

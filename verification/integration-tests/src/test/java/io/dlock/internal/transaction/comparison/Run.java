@@ -32,27 +32,32 @@ final class Run {
 
 	private final Program program;
 
+	/** All instances of the application, whether or not they run a thread. */
+	private final List<Instance> fleet;
+
 	private final boolean control;
 
 	private final Map<String, ReentrantLock> ordinaryLocks = new ConcurrentHashMap<>();
 
 	private final List<Interpreter> interpreters = new ArrayList<>();
 
-	private Run(Program program, Environment environment, boolean control, Map<String, RuntimeException> refusals) {
+	private Run(Program program, Environment environment, List<Instance> fleet, boolean control,
+			Map<String, RuntimeException> refusals) {
 		this.program = program;
+		this.fleet = fleet;
 		this.environment = environment;
 		this.control = control;
 		this.refusals = new ConcurrentHashMap<>(refusals);
 		this.rendezvous = new Rendezvous(program.threads().size());
 	}
 
-	static Run withDlock(Program program, Environment environment) {
-		return new Run(program, environment, false, Map.of());
+	static Run withDlock(Program program, Environment environment, List<Instance> fleet) {
+		return new Run(program, environment, fleet, false, Map.of());
 	}
 
 	/** Returns a run with ordinary locks that repeats the refusals of this one. */
 	Run control() {
-		return new Run(this.program, this.environment, true, this.refusals);
+		return new Run(this.program, this.environment, List.of(), true, this.refusals);
 	}
 
 	boolean isControl() {
@@ -79,6 +84,11 @@ final class Run {
 			}
 		}
 		return !this.aborted;
+	}
+
+	/** Returns another instance. The control has only one. */
+	Instance rivalOf(Instance instance) {
+		return this.fleet.stream().filter((other) -> !other.equals(instance)).findFirst().orElse(instance);
 	}
 
 	ReentrantLock lockOrdinarily(String key) throws InterruptedException {

@@ -2,6 +2,7 @@ package io.dlock.internal.transaction.comparison;
 
 import java.util.List;
 
+import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.annotation.Propagation;
 
 /**
@@ -33,6 +34,13 @@ sealed interface Step {
 	record Deposit(String key) implements Step {
 	}
 
+	/**
+	 * A deposit whose lock the store loses unnoticed, after which another instance
+	 * commits under it. The deposit must not commit.
+	 */
+	record OvertakenDeposit(boolean repeatableRead) implements Step {
+	}
+
 	/** Runs other steps within a construct. */
 	record Block(Construct construct, List<Step> body) implements Step {
 	}
@@ -46,7 +54,17 @@ sealed interface Step {
 	record Catch() implements Construct {
 	}
 
-	record Transaction(Manager manager, Propagation propagation) implements Construct {
+	record Transaction(Manager manager, Propagation propagation, Isolation isolation,
+			boolean readOnly) implements Construct {
+
+		Transaction(Manager manager, Propagation propagation) {
+			this(manager, propagation, Isolation.DEFAULT, false);
+		}
+
+	}
+
+	/** Locks a key, runs the body in one scope, and then unlocks in a nested scope. */
+	record UnlockInside(String key, Transaction outer, Transaction inner) implements Construct {
 	}
 
 	/** Holds locks, whose keys are sorted. */

@@ -94,11 +94,11 @@ final class TransactionModel {
 	}
 
 	/** Returns the transactions for which a request may be refused as late. */
-	List<Physical> lateFor(List<String> keys, List<Physical> keepers, Predicate<Manager> isChecked) {
+	List<Physical> lateFor(List<String> keys, List<Physical> keepers, Predicate<Transaction> isChecked) {
 		if (this.entered.containsAll(keys) || isAfterCompletion()) {
 			return List.of();
 		}
-		return keepers.stream().filter((keeper) -> keeper.hasStatement && isChecked.test(keeper.manager)).toList();
+		return keepers.stream().filter((keeper) -> keeper.hasStatement && isChecked.test(keeper.declared)).toList();
 	}
 
 	/** Returns whether an exception would be too late for an enclosing transaction. */
@@ -118,10 +118,15 @@ final class TransactionModel {
 		keys.forEach(this.entered::remove);
 	}
 
+	/** Records an unlock in a transaction that has begun under the lock. */
+	void keep(List<String> keys) {
+		keepers(null).forEach((transaction) -> transaction.kept.addAll(keys));
+	}
+
 	/** A transaction that a manager has begun, as opposed to joined. */
 	static final class Physical {
 
-		final Manager manager;
+		final Transaction declared;
 
 		private final Set<String> kept = new HashSet<>();
 
@@ -133,8 +138,8 @@ final class TransactionModel {
 
 		boolean committed;
 
-		Physical(Manager manager) {
-			this.manager = manager;
+		Physical(Transaction declared) {
+			this.declared = declared;
 		}
 
 	}
