@@ -37,11 +37,13 @@ import org.springframework.dao.PessimisticLockingFailureException;
  *
  * <h2>Related exceptions</h2>
  * <p>
- * In an {@code afterCommit()} callback, a rejected transaction fails with a
- * {@code LockException} instead, so that the enclosing transaction, which has committed,
- * is not retried. On a virtual thread, the interrupt that follows a loss can close the
- * connection. The caller then receives Spring's rollback or commit failure, and after the
- * latter, the changes may have been committed.
+ * In a blocking {@code afterCommit()} callback, a rejected transaction fails with a
+ * {@link LockException} instead, so that the enclosing transaction, which has committed,
+ * is not retried. A reactive callback receives this exception itself. The caller of the
+ * committed transaction then gets an {@link IllegalStateException} from Spring, or a
+ * {@link LockLostException} if its own lock was lost. On a virtual thread, the interrupt
+ * that follows a loss can close the connection. The caller then receives Spring's
+ * rollback or commit failure, and after the latter, the changes may have been committed.
  *
  * @since 0.1.0
  * @see LockLostException

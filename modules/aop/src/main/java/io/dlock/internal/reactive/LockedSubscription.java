@@ -27,8 +27,11 @@ import org.reactivestreams.Subscription;
 import reactor.core.publisher.BaseSubscriber;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.FluxSink;
+import reactor.core.publisher.Mono;
 import reactor.core.publisher.Operators;
+import reactor.core.publisher.Sinks;
 import reactor.util.context.Context;
+import reactor.util.context.ContextView;
 
 /**
  * One subscription to work under locks or with a permit. It acquires them, subscribes to
@@ -42,7 +45,7 @@ import reactor.util.context.Context;
  * <li>The subscriber is in a transaction. The work would otherwise continue after the
  * rollback, and write without a transaction.
  * </ul>
- * A lost lock cancels the work, but {@linkplain #onLost not always immediately}.
+ * After a loss, the work is cancelled or fails, as {@link WorkCancellation} decides.
  *
  * @param <T> the element type
  */
@@ -81,13 +84,18 @@ public final class LockedSubscription<T> {
 
 	private final @Nullable WorkCancellation cancellation;
 
+	/**
+	 * Takes the place of {@link #cancellation} while the method runs in its own scope.
+	 */
+	private volatile @Nullable WorkCancellation methodCancellation;
+
 	/** The transaction that the locked method has begun, if any. */
 	private volatile @Nullable ReactiveTransactionLeases ownTransaction;
 
 	/** The subscriber's transaction, if the locked method declares that it joins it. */
 	private volatile @Nullable ReactiveTransactionLeases joined;
 
-	private volatile boolean workCancelled;
+	private volatile boolean stopped;
 
 	private LockedSubscription(FluxSink<T> sink, boolean stream, LockedWork.Factory<T> factory) {
 		this.sink = sink;
@@ -95,7 +103,7 @@ public final class LockedSubscription<T> {
 		this.factory = factory;
 		this.caller = SubscriberContext.call(sink.contextView());
 		this.transaction = SubscriberContext.transaction(sink.contextView());
-		this.cancellation = SubscriberContext.createCancellation(sink.contextView());
+		this.cancellation = SubscriberContext.createCancellation(sink.contextView(), this::cancelWork);
 		sink.onRequest(this.demand::request).onCancel(() -> this.cancelled.complete(null));
 	}
 
@@ -202,19 +210,26 @@ public final class LockedSubscription<T> {
 			return;
 		}
 		Admission enclosingLocks = new DefaultLeaseGroup(enclosing.allLeases());
-		admission.onStop(this::onLost);
-		enclosingLocks.onStop(this::onLost);
+		admission.onStop((lost) -> onLost(lost, admission.stopReason()));
+		enclosingLocks.onStop((lost) -> onLost(lost, enclosingLocks.stopReason()));
 		this.cancelled.thenRun(() -> onCancelled(work.context()));
 		subscribeTo(work);
 		// Registered last, so that nothing is released while the method is being invoked.
 		this.ended.thenCompose((failure) -> {
-			Throwable outcome = (failure != null) ? failure : admission.stopReason();
+			Throwable outcome = admission.stopReason();
 			outcome = (outcome != null) ? outcome : enclosingLocks.stopReason();
+			if (failure != null && outcome != null && this.stopped) {
+				// The failure must not hide the loss that has caused it.
+				outcome.addSuppressed(failure);
+			}
+			else if (failure != null) {
+				outcome = failure;
+			}
 			if (outcome != null) {
 				outcome = SubscriberContext.translate(outcome, work.context().allLeases(), this.ownTransaction);
 			}
 			// Spring would commit half of the method if its caller handled the loss.
-			if (this.workCancelled && this.joined != null && outcome instanceof RuntimeException loss) {
+			if (this.stopped && this.joined != null && outcome instanceof RuntimeException loss) {
 				this.joined.failCommit(loss);
 			}
 			enclosing.release();
@@ -238,7 +253,6 @@ public final class LockedSubscription<T> {
 
 	void onOwnTransactionBegun(ReactiveTransactionLeases begun) {
 		this.ownTransaction = begun;
-		Objects.requireNonNull(this.cancellation).onOwnTransactionBegun(begun);
 		this.ended.thenRun(begun::onOwnerEnded);
 	}
 
@@ -247,33 +261,50 @@ public final class LockedSubscription<T> {
 	}
 
 	/**
-	 * Cancels the work, unless a transaction holds the lost lock and the store still
-	 * reserves it. Spring rolls a cancelled transaction back without waiting for its
-	 * work, so a statement that is just starting can follow the rollback and commit on
-	 * its own. A transaction that continues fails its commit check instead.
+	 * Lets a stop end the method with an error inside the transactional scope that it
+	 * declares. Spring then rolls back and resumes the caller before the call ends.
 	 */
-	private void onLost(Lease lost) {
-		ReactiveTransactionLeases holder = (this.ownTransaction != null) ? this.ownTransaction : this.transaction;
-		Lease held = (holder != null) ? holder.leaseOf(lost.key()) : null;
-		if (held != null) {
-			PinnedLeases.whenReservationEnds(held, () -> stopWork(lost));
+	Flux<Object> stoppable(Flux<Object> method, ContextView context) {
+		if (!SubscriberContext.hasTransactionalScope(context)) {
+			return method;
 		}
-		else {
-			stopWork(lost);
-		}
+		Sinks.Empty<Void> stop = Sinks.empty();
+		WorkCancellation own = new WorkCancellation(context, stop::tryEmitEmpty);
+		this.methodCancellation = own;
+		Mono<Object> failIfStopped = Mono.fromSupplier(own::stopReason).flatMap(Mono::error);
+		return Flux.concat(failIfStopped, method.takeUntilOther(stop.asMono()), failIfStopped)
+			.doOnTerminate(() -> this.methodCancellation = null)
+			.contextWrite(Context.of(WorkCancellation.class, own));
 	}
 
-	private void stopWork(Lease lost) {
-		if (this.workCancelled) {
-			return; // A group reports each of its leases.
-		}
-		this.workCancelled = true;
-		if (this.cancellation != null) {
-			this.cancellation.request(lost, this.upstream::cancel, this.ended);
-		}
-		else {
+	/**
+	 * Stops the work. If a transaction holds the lost lock, a cancellation also waits for
+	 * as long as the store reserves it. Spring does not wait for cancelled work, whose
+	 * statement can follow the rollback and commit on its own, unless it uses R2DBC.
+	 */
+	private void onLost(Lease lost, @Nullable RuntimeException reason) {
+		WorkCancellation call = this.cancellation;
+		if (call == null || reason == null) {
 			cancelWork();
+			return;
 		}
+		if (!this.stopped) { // A group reports each of its leases.
+			this.stopped = true;
+			cancelAfterTtl(lost, call);
+		}
+		ReactiveTransactionLeases holder = (this.ownTransaction != null) ? this.ownTransaction : this.transaction;
+		Lease held = (holder != null) ? holder.leaseOf(lost.key()) : null;
+		Runnable attempt = () -> Objects.requireNonNullElse(this.methodCancellation, call).cancelIfSimple();
+		call.stop(reason, (held != null) ? () -> PinnedLeases.whenReservationEnds(held, attempt) : attempt);
+	}
+
+	private void cancelAfterTtl(Lease lost, WorkCancellation call) {
+		PinnedLeases.scheduleAfterTtl(lost, () -> {
+			if (!this.ended.isDone()) {
+				cancelAfterTtl(lost, call);
+				Objects.requireNonNullElse(this.methodCancellation, call).cancelUnlessNested();
+			}
+		});
 	}
 
 	private void onCancelled(CallContext call) {
@@ -289,7 +320,7 @@ public final class LockedSubscription<T> {
 	}
 
 	private void cancelWork() {
-		this.workCancelled = true;
+		this.stopped = true;
 		this.upstream.cancel();
 		this.ended.complete(null);
 	}
@@ -323,9 +354,7 @@ public final class LockedSubscription<T> {
 
 		@Override
 		protected void hookOnError(Throwable failure) {
-			// A cancellation can interrupt the work, whose failure must not hide the
-			// loss.
-			LockedSubscription.this.ended.complete(LockedSubscription.this.workCancelled ? null : failure);
+			LockedSubscription.this.ended.complete(failure);
 		}
 
 		@Override

@@ -3,6 +3,7 @@ package io.dlock.internal.core;
 import java.util.Optional;
 import java.util.function.Function;
 
+import io.dlock.Lease;
 import io.dlock.LockHolder;
 import io.dlock.LockRegistry;
 import io.dlock.internal.store.LockStore.LockStatus;
@@ -14,6 +15,12 @@ import io.dlock.internal.store.LockStore.Metadata;
 public final class Operator {
 
 	private Operator() {
+	}
+
+	/** Makes a holder treat its lease as one that the store no longer reserves. */
+	public static void expire(Lease lease) {
+		lease.reportStaleToken(lease.fencingToken() + 1);
+		((LeaseHandle) lease).lease().endReservation();
 	}
 
 	/** Revokes the current lease of a lock and returns its holder, if there was one. */

@@ -12,6 +12,7 @@ import io.dlock.LockLostException;
 import io.dlock.LockOptions;
 import io.dlock.StaleLockException;
 import io.dlock.context.CurrentLock;
+import io.dlock.internal.core.Operator;
 import io.dlock.internal.core.PinnedLeases;
 import io.dlock.internal.core.TransactionLeaseView;
 import io.dlock.internal.reactive.ReactiveTransactionCallbackTests;
@@ -176,7 +177,8 @@ class R2dbcTransactionTests {
 			.doOnSuccess((_) -> started.complete(null));
 		CompletableFuture<Void> proceed = new CompletableFuture<>();
 		Mono<Void> straggler = Mono.fromFuture(proceed).publishOn(Schedulers.boundedElastic()).then(steps.add());
-		Disposable call = first.reactiveBank.lockedStream(steps.transaction(work.then(straggler)))
+		Disposable call = (lost ? steps.lockedTransaction(work.then(straggler)).flux()
+				: first.reactiveBank.lockedStream(steps.transaction(work.then(straggler))))
 			.onErrorComplete()
 			.subscribe();
 		started.join();
@@ -184,12 +186,12 @@ class R2dbcTransactionTests {
 		proceed.complete(null);
 		statement.reached().join();
 		if (lost) {
-			lease.join().reportStaleToken(lease.join().fencingToken() + 1);
+			Operator.expire(lease.join());
 		}
 		else {
 			call.dispose();
 		}
-		await().until(call::isDisposed);
+		await().during(Duration.ofMillis(200)).until(() -> !status.isDone());
 		statement.released().complete(null);
 		assertThat(status.join()).isEqualTo(TransactionSynchronization.STATUS_ROLLED_BACK);
 		await().during(Duration.ofMillis(200)).failFast(() -> balance() != 0).until(() -> balance() == 0);
@@ -308,14 +310,16 @@ class R2dbcTransactionTests {
 		await().until(() -> first.pool.getMetrics().orElseThrow().acquiredSize() == 0);
 	}
 
+	/** No error ends this work, so it is cancelled after one TTL. */
 	@Test
 	void lossStopsParallelTransactionsThatHangOrIgnoreErrors() {
+		DistributedLock lock = first.locks.obtain(KEY, LockOptions.defaults().withTtl(Duration.ofSeconds(3)));
 		for (Mono<Void> branch : List.of(steps.transaction(steps.read().then(Mono.<Void>never())),
 				steps.transaction(steps.read().then()).onErrorComplete().repeat().then())) {
 			CompletableFuture<Lease> lease = new CompletableFuture<>();
 			Mono<Void> work = ReactiveLocks.fromCallable(() -> lease.complete(CurrentLock.lease()))
 				.then(Mono.when(branch, branch, branch));
-			CompletableFuture<Void> call = steps.withLock(KEY, work).toFuture();
+			CompletableFuture<Void> call = ReactiveLocks.withLock(lock, Duration.ofSeconds(20), work).toFuture();
 			await().until(() -> first.pool.getMetrics().orElseThrow().acquiredSize() == 3);
 			lease.join().reportStaleToken(lease.join().fencingToken() + 1);
 			assertThat(call).failsWithin(Duration.ofSeconds(30))
@@ -324,6 +328,39 @@ class R2dbcTransactionTests {
 				.isInstanceOfAny(StaleLockException.class, LockLostException.class);
 			await().until(() -> first.pool.getMetrics().orElseThrow().acquiredSize() == 0);
 		}
+	}
+
+	@Test
+	void workIsCancelledAtOnceAfterItsTransactionHasEnded() {
+		CompletableFuture<Lease> lease = new CompletableFuture<>();
+		// The timer lets Spring return from its cleanup first.
+		CompletableFuture<Void> call = steps
+			.locked(steps.transaction(steps.add()).then(Mono.delay(Duration.ofMillis(100))).then(steps.hang(lease)))
+			.toFuture();
+		Operator.expire(lease.join());
+		assertThat(call).failsWithin(Duration.ofSeconds(30))
+			.withThrowableThat()
+			.withCauseInstanceOf(LockLostException.class);
+		assertThat(balance()).isOne();
+	}
+
+	/** A coroutine does this in a {@code finally} block with {@code NonCancellable}. */
+	@Test
+	void transactionThatBeginsDuringCancellationIsRefused() {
+		CompletableFuture<Lease> lease = new CompletableFuture<>();
+		CompletableFuture<Throwable> refusal = new CompletableFuture<>();
+		Mono<Void> work = Mono.deferContextual((context) -> steps.add()
+			.then(steps.hang(lease))
+			.doOnCancel(
+					() -> steps.newTransaction(steps.add()).contextWrite(context).subscribe(null, refusal::complete)));
+		CompletableFuture<Void> call = steps.lockedTransaction(work).toFuture();
+		Operator.expire(lease.join());
+		assertThat(call).failsWithin(Duration.ofSeconds(30))
+			.withThrowableThat()
+			.withCauseInstanceOf(StaleLockException.class);
+		assertThat(refusal).succeedsWithin(Duration.ofSeconds(30)).isInstanceOf(LockLostException.class);
+		await().until(() -> first.pool.getMetrics().orElseThrow().acquiredSize() == 0);
+		assertThat(balance()).isZero();
 	}
 
 	@Test

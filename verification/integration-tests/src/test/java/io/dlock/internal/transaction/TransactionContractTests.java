@@ -84,9 +84,12 @@ class TransactionContractTests {
 	/** Has no advisory locks, and only logs late locks. */
 	private static TwoManagerApplication relaxed;
 
+	private final String database;
+
 	private final boolean postgres;
 
 	TransactionContractTests(String database) {
+		this.database = database;
 		this.postgres = database.equals("postgres");
 	}
 
@@ -194,16 +197,26 @@ class TransactionContractTests {
 	@EachApi
 	void workThatLossHasStoppedIsRetryable(Api api) {
 		assumeTrue(this.postgres, ANY_DATABASE);
-		Steps steps = first.with(api);
-		for (Shape shape : List.of(Shape.OWN_TRANSACTION, Shape.CALLERS_TRANSACTION, Shape.TRANSACTION_INSIDE)) {
-			CompletableFuture<Lease> reached = new CompletableFuture<>();
-			CompletableFuture<Void> call = start(shape.around(steps, steps.deposit().then(steps.hang(reached))));
-			TransactionLeaseView lease = PinnedLeases.unwrap(List.of(reached.join())).getFirst();
-			forgetLock();
-			lease.revalidate().join(); // This stands for the next renewal.
-			assertThat(failureOf(call)).as(shape.name()).isInstanceOf(StaleLockException.class);
-			assertThat(balance()).isZero();
+		for (Shape shape : List.of(Shape.OWN_TRANSACTION, Shape.CALLERS_TRANSACTION)) {
+			assertHangingWorkIsRetryable(first.with(api), shape);
 		}
+		// With R2DBC, this shape is cancelled only after one TTL.
+		try (var brief = new TwoManagerApplication(server, redis, "dlock.ttl=" + differs(api, "1m", "5s"))) {
+			assertHangingWorkIsRetryable(brief.with(api), Shape.TRANSACTION_INSIDE);
+		}
+	}
+
+	private static void assertHangingWorkIsRetryable(Steps steps, Shape shape) {
+		CompletableFuture<Lease> reached = new CompletableFuture<>();
+		CompletableFuture<Void> call = start(shape.around(steps, steps.deposit().then(steps.hang(reached))));
+		TransactionLeaseView lease = PinnedLeases.unwrap(List.of(reached.join())).getFirst();
+		forgetLock();
+		lease.revalidate().join(); // This stands for the next renewal.
+		assertThat(call).as(shape.name())
+			.failsWithin(Duration.ofSeconds(30))
+			.withThrowableThat()
+			.withCauseInstanceOf(StaleLockException.class);
+		assertThat(balance()).isZero();
 	}
 
 	@EachApi
@@ -402,6 +415,30 @@ class TransactionContractTests {
 			}
 		}
 		assertThat(balance()).isEqualTo(2);
+	}
+
+	// A replica
+
+	@Test
+	void lockedTransactionReadsFromReplica(CapturedOutput output) {
+		int earlierWarnings = warnings(output);
+		try (DatabaseServer replica = DatabaseServer.start(this.database)) {
+			replica.execute("CREATE TABLE account (balance INT)", "INSERT INTO account VALUES (7)");
+			replica.becomeReplica();
+			DefaultTransactionDefinition readOnly = new DefaultTransactionDefinition();
+			readOnly.setReadOnly(true);
+			try (var application = new TwoManagerApplication(replica, redis)) {
+				for (Api api : Api.values()) {
+					Steps steps = application.with(api);
+					AtomicInteger sum = new AtomicInteger();
+					Mono<Void> read = steps.read().doOnNext(sum::addAndGet).then();
+					start(steps.locked(steps.transaction(readOnly, read))).join();
+					start(steps.transaction(readOnly, steps.locked(read))).join();
+					assertThat(sum).as(api.name()).hasValue(14);
+				}
+			}
+		}
+		assertThat(warnings(output)).isEqualTo(earlierWarnings);
 	}
 
 	// The health of the advisory locks

@@ -462,6 +462,18 @@ final class TwoManagerApplication implements AutoCloseable {
 		}
 
 		@WithLock(KEY)
+		@Transactional(transactionManager = "r2dbc", propagation = Propagation.SUPPORTS)
+		Mono<Void> lockedSupporting(Mono<Void> work) {
+			return work;
+		}
+
+		@WithLock(KEY)
+		@Transactional(transactionManager = "r2dbc", propagation = Propagation.NOT_SUPPORTED)
+		Mono<Void> lockedOutsideTransaction(Mono<Void> work) {
+			return work;
+		}
+
+		@WithLock(KEY)
 		@Transactional(transactionManager = "r2dbc", propagation = Propagation.REQUIRES_NEW)
 		Mono<Void> lockedNewTransaction(Mono<Void> work) {
 			return work;

@@ -100,7 +100,7 @@ class AdvisoryLockFormatTests {
 	@Test
 	void mySqlWaiterChecksAllLanes() throws SQLException {
 		given(this.row.next()).willReturn(true);
-		given(this.row.getBoolean(1)).willReturn(true);
+		given(this.row.getObject(1)).willReturn(1L);
 		new MySqlAdvisoryLocks(false, 1).awaitUnlocked(this.connection, List.of("order:6"));
 		assertThat(find("(?<=GET_LOCK\\(').*?(?=')")).containsExactly("dlock 6232cdc704afedd 0",
 				"dlock 6232cdc704afedd 1", "dlock 6232cdc704afedd 2", "dlock 6232cdc704afedd 3",

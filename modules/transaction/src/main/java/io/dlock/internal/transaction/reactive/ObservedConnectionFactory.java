@@ -61,21 +61,20 @@ final class ObservedConnectionFactory extends DelegatingConnectionFactory implem
 				return super.create();
 			}
 			ReactiveCommitCheck check = new ReactiveCommitCheck();
-			CallContext call = subscriber.getOrDefault(CallContext.class, null);
-			WorkCancellation work = null;
-			if (call != null && !call.hasEnded()) {
-				work = subscriber.getOrDefault(WorkCancellation.class, null);
-				PinnedLeases.unwrap(call.allLeases()).forEach(check::add);
+			CompletableFuture<R2dbcTransaction> connected = new CompletableFuture<>();
+			Mono<? extends Connection> connection = Mono.defer(super::create);
+			WorkCancellation work = WorkCancellation.of(subscriber);
+			if (work != null) {
+				PinnedLeases.unwrap(subscriber.get(CallContext.class).allLeases()).forEach(check::add);
+				work.add(connected);
+				connection = work.refuseIfStopped().then(connection);
 			}
 			this.binding.leasesOfCurrentThread().forEach(check::add);
-			CompletableFuture<R2dbcTransaction> connected = new CompletableFuture<>();
-			if (work == null || work.admit(connected)) {
-				connect(connected,
-						super.create()
-							.map((target) -> new R2dbcTransaction(getWrappedObject(), target, context, check,
-									this.binding.verifier(), this.health))
-							.contextWrite(subscriber));
-			}
+			connect(connected,
+					connection
+						.map((target) -> new R2dbcTransaction(getWrappedObject(), target, context, check,
+								this.binding.verifier(), this.health))
+						.contextWrite(subscriber));
 			return Mono.fromFuture(connected).doOnCancel(() -> {
 				// Spring then never returns the connection.
 				var _ = connected.thenAccept(R2dbcTransaction::discard);

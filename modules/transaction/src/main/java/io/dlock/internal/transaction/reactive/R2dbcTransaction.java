@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.util.context.ContextView;
 
 import org.springframework.r2dbc.connection.R2dbcTransactionManager;
 import org.springframework.transaction.reactive.TransactionContext;
@@ -79,9 +80,6 @@ final class R2dbcTransaction {
 
 	/** Null unless the transaction has begun, and has not ended. */
 	private volatile @Nullable TransactionDefinition definition;
-
-	/** Set once Spring has processed the result of the begin. */
-	private volatile boolean begun;
 
 	private volatile boolean hasExecuted;
 
@@ -154,20 +152,20 @@ final class R2dbcTransaction {
 						.toFuture()
 						.whenComplete((_, _) -> turn.complete(null)),
 					true);
-		}).doFinally((_) -> this.begun = true);
+		});
 	}
 
-	/** Whether it has begun, is not suspended, and has not finished. */
-	boolean isCurrent() {
-		return this.begun && !this.finished.isDone() && equals(this.open.peekLast())
-				&& this.context.getSynchronizations() != null && this.context.isActualTransactionActive();
+	/** Whether it is beginning, is suspended, or is running Spring's callbacks. */
+	boolean isBusy() {
+		return !this.finished.isDone() && !(equals(this.open.peekLast()) && this.context.getSynchronizations() != null
+				&& this.context.isActualTransactionActive());
 	}
 
 	/** Spring would wrap a failure of the begin, so the next statement reports it. */
 	private Mono<Void> awaitNewKeys(boolean begun) {
 		List<String> keys = (this.definition != null) ? List.copyOf(this.newKeys) : List.of();
 		keys.forEach(this.newKeys::remove);
-		return Mono.fromRunnable(this::assertNotRejected)
+		return Mono.deferContextual(this::checkStatement)
 			.then(Mono.defer(() -> this.gate.await(keys, begun)))
 			.doOnError(RuntimeException.class, this.check::reject)
 			.onErrorComplete();
@@ -217,7 +215,7 @@ final class R2dbcTransaction {
 			this.hasExecuted = true;
 			CompletableFuture<Void> turn = new CompletableFuture<>();
 			Mono.fromFuture(turn, true)
-				.doOnSuccess((_) -> assertNotRejected())
+				.then(Mono.deferContextual(this::checkStatement))
 				.thenMany(statement)
 				.subscribe(subscriber);
 			CompletableFuture<Void> queued = new CompletableFuture<>();
@@ -233,10 +231,13 @@ final class R2dbcTransaction {
 	}
 
 	/** The statements of Spring's callbacks follow the end, and are never rejected. */
-	private void assertNotRejected() {
+	private Mono<Void> checkStatement(ContextView subscriber) {
 		if (this.definition != null || this.closed) {
+			WorkCancellation work = WorkCancellation.of(subscriber);
+			this.check.reject((work != null) ? work.stopReason() : null);
 			this.check.assertNotRejected();
 		}
+		return Mono.empty();
 	}
 
 	private Mono<Void> afterLastTurn(Supplier<Publisher<Void>> command) {
@@ -253,7 +254,9 @@ final class R2dbcTransaction {
 			this.check.verify();
 			// A call that ends meanwhile must not release its locks during the commit.
 			return Mono.using(() -> PinnedLeases.pinAll(this.check.leases()),
-					(_) -> (isReadOnly(current) ? Mono.empty() : fence()).then(Mono.fromRunnable(this.check::pass))
+					(_) -> (isReadOnly(current) ? Mono.empty() : fence())
+						.then(Mono.deferContextual(this::checkStatement))
+						.then(Mono.fromRunnable(this.check::pass))
 						.then(afterLastTurn(command))
 						.then(end()),
 					DefaultLeaseGroup::releaseAsync);

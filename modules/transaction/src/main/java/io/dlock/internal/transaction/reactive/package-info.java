@@ -6,7 +6,8 @@
  * <li>{@link io.dlock.internal.transaction.reactive.ReactiveTransactionLeases} keeps the
  * locks of any reactive transaction until it completes.
  * <li>{@link io.dlock.internal.transaction.reactive.WorkCancellation} stops work after a
- * loss without damaging its transactions.
+ * loss without damaging its transactions. A {@code SuspensionGuard} tells it when they
+ * are nested.
  * <li>{@code ReactiveCommitCheck} knows the leases that its commit requires.
  * <li>{@code R2dbcTransaction} fences the commit with an {@code R2dbcGate}. It sees the
  * statements of its connection, because the transaction manager obtains that from an
@@ -25,8 +26,9 @@
  * the next turn first waits for its earlier commits. dlock's statement thus takes the
  * place of the application's in the driver's queue, which has no room for both. At the
  * time of the lock, the wait could deadlock behind a result that is still streaming.
- * <li><b>Rejected.</b> A lock was refused or a wait has failed. All further statements
- * and the commit fail, because the application may handle the error.
+ * <li><b>Rejected.</b> A lock was refused, a wait has failed, or stopped work has sent a
+ * statement. All further statements and the commit fail, because the application may
+ * handle the error.
  * <li><b>Committing.</b> It pins its leases, takes their advisory locks, revalidates them
  * and checks them a last time. Until that check has passed, a lost lease reaches the
  * caller as a retryable exception. After a failure, Spring rolls back.
