@@ -58,7 +58,7 @@ class FireTimesTests {
 			"Europe/Berlin, 0 30 2 * * *, 2026-03-28T12:00:00Z, 2026-03-30T00:30:00Z, 2026-03-31T00:30:00Z",
 			"Europe/Berlin, 0 0 3 * * *, 2026-03-28T12:00:00Z, 2026-03-29T01:00:00Z, 2026-03-30T01:00:00Z",
 			"Europe/Berlin, 0 0 2 * * SUN, 2026-03-28T12:00:00Z, 2026-04-05T00:00:00Z, 2026-04-12T00:00:00Z",
-			"America/Havana, 0 */30 */2 * * *, 2026-11-01T04:10:00Z, 2026-11-01T04:30:00Z, 2026-11-01T07:00:00Z",
+			"America/Havana, 0 */30 */2 * * *, 2026-11-01T04:10:00Z, 2026-11-01T04:30:00Z, 2026-11-01T05:00:00Z",
 			"Australia/Lord_Howe, 0 0 1 * * *, 2026-04-04T12:00:00Z, 2026-04-04T14:00:00Z, 2026-04-05T14:30:00Z" })
 	void afterFollowsLocalTimeAcrossDaylightSavingTransitions(ZoneId zone, String cron, Instant start, Instant first,
 			Instant second) {
@@ -76,12 +76,15 @@ class FireTimesTests {
 			0 0 0/1 * * SUN                  | true
 			0 0 0,1,2,3,4,5-12,23,13-22 * 10 * | true
 			@hourly                          | true
+			*/2 * 0-22 * * *                 | true
+			0 0,59 2 * * *                   | true
+			0 */15 0-5 * * SUN               | true
 			0 0 0-22 * * *                   | false
 			0 0 1/1 * * *                    | false
 			0 0 */2 * * *                    | false
 			0 0 2 * * *                      | false
 			""")
-	void afterWhenLocalTimeOccursTwiceFiresTwiceOnlyIfHourly(String cron, boolean firesTwice) {
+	void afterWhenLocalTimeOccursTwiceFiresTwiceOnlyIfFrequent(String cron, boolean firesTwice) {
 		Instant secondOccurrence = Instant.parse("2026-10-25T01:00:00Z");
 		FireTimes times = new FireTimes(new CronTrigger(cron, ZoneId.of("Europe/Berlin")));
 		assertThat(secondOccurrence.equals(times.after(secondOccurrence.minusSeconds(1)))).isEqualTo(firesTwice);
