@@ -176,6 +176,17 @@ public @interface SingletonJob {
 	String maxHold() default "";
 
 	/**
+	 * The time to live of the job's lock, from 100 milliseconds to 365 days. A held lock
+	 * is renewed, so this does not limit the job's duration. A running job outlasts an
+	 * outage of the store for at least half of the TTL, although a commit may wait for
+	 * the store. After a crash, no instance runs the job until the TTL has expired.
+	 * Instances with different values can run side by side. The value is ignored on a
+	 * reentrant call.
+	 * @return the TTL, or an empty string for {@code dlock.ttl}
+	 */
+	String ttl() default "";
+
+	/**
 	 * The maximum number of retries of a scheduled execution that has thrown an
 	 * exception, crashed with its instance, lost its lock or exceeded {@link #maxHold()}.
 	 * A positive value also restarts an execution that a shutdown has interrupted, which
