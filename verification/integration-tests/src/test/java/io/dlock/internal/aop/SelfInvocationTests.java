@@ -61,7 +61,7 @@ class SelfInvocationTests {
 			AnonymousClass.class, Template.class, LibraryTemplate.class, SuperCall.class, StaticHelper.class,
 			ForgottenSelf.class, OtherKey.class, DefaultKeys.class, JobCallsLock.class, CallsJob.class,
 			CallsPermit.class, PrivateCallback.class, JobAssertsHeld.class, JobReadsToken.class, NamedInnerClass.class,
-			InnerClassInField.class, PassesInterface.class, PassesClass.class, PassesRunnable.class })
+			InnerClassInField.class, PassesInterface.class, PassesClass.class, PassesRunnable.class, CopyOfThis.class })
 	void callOnThisFailsStartup(Class<?> type) {
 		this.runner.withBean(type)
 			.run((context) -> assertThat(context).getFailure()
@@ -140,7 +140,8 @@ class SelfInvocationTests {
 	@ParameterizedTest
 	@ValueSource(classes = { SelfInjection.class, SelfAsSupertype.class, SelfOrThis.class, Provider.class,
 			SameKey.class, SimilarKey.class, JobWithSameKey.class, Programmatic.class, LockingCallback.class,
-			Overridden.class, Functional.class, CallsSuper.class, LazyPostProcessor.class, PassesThisHarmlessly.class })
+			Overridden.class, Functional.class, CallsSuper.class, LazyPostProcessor.class, PassesThisHarmlessly.class,
+			ReplacedCopy.class })
 	void correctBeanStartsAndHoldsLock(Class<? extends Callable<?>> type) {
 		this.runner.withBean(type).run((context) -> assertThat(context.getBean(type).call()).isEqualTo(true));
 	}
@@ -366,6 +367,35 @@ class SelfInvocationTests {
 
 		void call() {
 			pay();
+		}
+
+	}
+
+	/** Kotlin copies the receiver like this for runCatching and apply. */
+	static class CopyOfThis extends Locked {
+
+		void call(boolean valid) {
+			Locked receiver = this;
+			if (!valid) {
+				throw new IllegalArgumentException();
+			}
+			receiver.pay();
+		}
+
+	}
+
+	static class ReplacedCopy extends Service {
+
+		@Autowired
+		private ObjectProvider<Locked> beans;
+
+		@Override
+		public Boolean call() {
+			Locked receiver = this;
+			if (this.beans != null) {
+				receiver = this.beans.getObject();
+			}
+			return receiver.pay();
 		}
 
 	}
