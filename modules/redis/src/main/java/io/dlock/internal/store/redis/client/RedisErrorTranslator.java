@@ -36,6 +36,8 @@ public final class RedisErrorTranslator {
 			Remedy.always(RedisErrors.LOGIN_REJECTED,
 					"set dlock.username and dlock.password, dlock.sentinel.username and dlock.sentinel.password,"
 							+ " or their spring.data.redis equivalents if those configure this address"),
+			Remedy.always(RedisErrors.FORBIDDEN_KEY,
+					"grant the Redis user the keys that begin with dlock.key-prefix, such as ~dlock:*, or change that property"),
 			Remedy.always(RedisErrors.FORBIDDEN,
 					"grant the Redis user the permissions listed in the dlock documentation"),
 			Remedy.always("WRONGTYPE", "another program has written to the keys of this lock. Delete them"),
