@@ -1,6 +1,7 @@
 package io.dlock.internal.aop;
 
 import java.lang.reflect.Method;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -20,7 +21,7 @@ public final class CompletedTransactionWarning {
 
 	private static final Logger logger = LoggerFactory.getLogger(CompletedTransactionWarning.class);
 
-	private final Set<String> reportedMethods = ConcurrentHashMap.newKeySet();
+	private final Set<String> checkedMethods = ConcurrentHashMap.newKeySet();
 
 	/**
 	 * Logs the warning once per method, if the method is declared to write in its
@@ -32,7 +33,8 @@ public final class CompletedTransactionWarning {
 		Object target = invocation.getThis();
 		Class<?> beanClass = (target != null) ? AopUtils.getTargetClass(target) : method.getDeclaringClass();
 		String name = ClassUtils.getQualifiedMethodName(method, beanClass);
-		if (TransactionDetector.writesInCallerTransaction(method, beanClass) && this.reportedMethods.add(name)) {
+		if (this.checkedMethods.add(name + List.of(method.getParameterTypes()))
+				&& TransactionDetector.writesInCallerTransaction(method, beanClass)) {
 			logger.warn("Locked method '{}' joined a transaction that had already completed, for example in an"
 					+ " AFTER_COMMIT listener, so its writes may be lost, and are not fenced."
 					+ " Use @Transactional(propagation = Propagation.REQUIRES_NEW)", name);

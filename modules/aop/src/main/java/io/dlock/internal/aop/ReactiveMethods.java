@@ -14,6 +14,7 @@ import org.springframework.core.ReactiveAdapter;
 import org.springframework.core.ReactiveAdapterRegistry;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ConcurrentReferenceHashMap;
+import org.springframework.util.ConcurrentReferenceHashMap.ReferenceType;
 
 /**
  * Detects <em>reactive methods</em>, whose work starts on subscription: those that return
@@ -39,7 +40,8 @@ public final class ReactiveMethods {
 	private static final boolean COROUTINES_PRESENT = isPresent("kotlinx.coroutines.reactor.MonoKt")
 			&& isPresent("kotlin.reflect.full.KClasses");
 
-	private static final Map<Method, Boolean> cache = new ConcurrentReferenceHashMap<>();
+	/** Weak, so that it does not retain the classes of a closed context. */
+	private static final Map<Method, Boolean> cache = new ConcurrentReferenceHashMap<>(16, ReferenceType.WEAK);
 
 	private ReactiveMethods() {
 	}

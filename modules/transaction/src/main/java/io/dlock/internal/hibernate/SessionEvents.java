@@ -9,6 +9,8 @@ import java.util.function.Function;
 
 import org.hibernate.LockMode;
 import org.hibernate.SessionEventListener;
+import org.hibernate.SessionFactory;
+import org.hibernate.SessionFactoryObserver;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -62,6 +64,15 @@ final class SessionEvents implements SessionEventListener {
 	}
 
 	private static boolean listenTo(SessionFactoryImplementor factory) {
+		// A session that is never closed must not keep its application alive.
+		factory.addObserver(new SessionFactoryObserver() {
+
+			@Override
+			public void sessionFactoryClosed(SessionFactory closed) {
+				sessions.keySet().removeIf((session) -> factory.equals(session.getFactory()));
+			}
+
+		});
 		EventListenerRegistry registry = factory.getEventEngine().getListenerRegistry();
 		registry.getEventListenerGroup(EventType.POST_LOAD)
 			.appendListener((PostLoadEventListener) (event) -> forward(event.getSession(),
