@@ -4,6 +4,13 @@ INSERT INTO demo_switch VALUES (TRUE);
 CREATE TABLE demo_rejected (invoice BIGINT NOT NULL, sender VARCHAR(40) NOT NULL);
 CREATE INDEX ON demo_rejected (invoice);
 
+-- The instances that have been killed or asked to pause, until they are back.
+CREATE TABLE demo_fault (
+	instance VARCHAR(40) PRIMARY KEY,
+	kind VARCHAR(5) NOT NULL,
+	began_at TIMESTAMP WITH TIME ZONE DEFAULT CURRENT_TIMESTAMP NOT NULL
+);
+
 -- The invoices that have not been sent, and each delivery after an invoice's first.
 CREATE TABLE demo_waiting (invoice BIGINT PRIMARY KEY REFERENCES invoice ON DELETE CASCADE);
 CREATE TABLE demo_duplicate (invoice BIGINT NOT NULL REFERENCES invoice ON DELETE CASCADE, locked BOOLEAN NOT NULL);

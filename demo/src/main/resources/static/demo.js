@@ -5,6 +5,8 @@
 const POLL_INTERVAL = 400;
 const REQUEST_TIMEOUT = 2000;
 const RESTART_DELAY_SECONDS = 10;
+// A message about an event gives way to the introduction after this time.
+const MESSAGE_LIFETIME = 30000;
 const ELECTION_EVENT_ROWS = 3;
 const LOCK_EVENT_ROWS = 4;
 const MAX_PINNED_EVENTS = 2;
@@ -15,10 +17,10 @@ const ROLES = { MASTER: 'Master', REPLICA: 'Replica', CONNECTING: 'Connecting', 
 
 const OUTCOMES = { SUCCEEDED: 'completed', CANCELLING: 'being cancelled', CANCELLED: 'cancelled' };
 
-const ACTIONS = [
-	{ label: 'Kill', path: '/demo/kill', message: `was killed and restarts in ${RESTART_DELAY_SECONDS} seconds.` },
-	{ label: 'Pause', path: '/demo/pause', message: 'is charging an invoice, and simulates a 15-second GC pause just before the commit.' },
-];
+const FAULTS = {
+	KILL: { label: 'Kill', path: '/demo/kill', message: `was killed. The launcher restarts it after ${RESTART_DELAY_SECONDS} seconds.` },
+	PAUSE: { label: 'Pause', path: '/demo/pause', message: 'is charging an invoice, and simulates a 15-second GC pause just before the commit.' },
+};
 
 const find = (selector) => document.querySelector(selector);
 const url = (port, path) => `${location.protocol}//${location.hostname}:${port}${path}`;
@@ -26,18 +28,22 @@ const sleep = (millis) => new Promise((resolve) => setTimeout(resolve, millis));
 const toSeconds = (millis) => Math.max(0, Math.round(millis / 1000));
 const formatTime = (time) => new Date(time).toLocaleTimeString([], { hourCycle: 'h23' });
 
-const defaultMessage = find('#message').textContent;
+const messages = new Map(['#message', '#redis-message', '#switch-message', '#job-paused']
+	.map((selector) => [selector, { initial: find(selector).textContent, shownAt: 0 }]));
 const instances = [];
 const rejectedInvoices = new Set();
 const pendingRequests = new Map();
 let leader;
 // When the data that all instances share was last requested successfully.
 let updatedAt = 0;
-// The failover that this page has requested, until all servers have their new roles and an instance is the leader.
+// The failover that is under way, until all servers have their new roles and an instance is the leader.
 let failover;
+// The master and the leader's term when no failover was last under way.
+let settled = {};
 
 const wasHeld = ({ detail }) => detail.endsWith('HELD');
 const isOnline = (instance) => instance.state === 'leader' || instance.state === 'follower';
+const isPausing = (instance) => instance.fault?.kind === 'PAUSE';
 const isAnyOnline = () => instances.some(isOnline);
 // Until its request times out, a paused instance counts as online, but it is not the latest to respond.
 const latestResponder = () => instances.reduce((a, b) => (b.respondedAt > a.respondedAt ? b : a));
@@ -76,13 +82,13 @@ async function get(port, path) {
 
 /**
  * Sends an action to an instance that has just responded, because a paused one would perform it when it resumes.
- * Returns why the action failed, or null if it succeeded.
+ * Returns null if the action succeeded, and otherwise the reason and whether it may still be performed.
  */
 async function perform(path) {
 	const responder = await Promise.any(instances.map((instance) => get(instance.port, '/demo').then(() => instance)))
 		.catch(() => null);
 	if (!responder) {
-		return 'No instance is responding.';
+		return { reason: 'No instance is responding.' };
 	}
 	try {
 		await send('POST', responder.port, path, AbortSignal.timeout(REQUEST_TIMEOUT));
@@ -90,8 +96,8 @@ async function perform(path) {
 	}
 	catch (error) {
 		return error.name === 'TimeoutError'
-			? `${responder.name} has not responded, and may still perform the action.`
-			: `The request to ${responder.name} failed. Try again in a few seconds.`;
+			? { reason: `${responder.name} has not responded, and may still perform the action.`, pending: true }
+			: { reason: `The request to ${responder.name} failed. Try again in a few seconds.` };
 	}
 }
 
@@ -120,10 +126,23 @@ function append(parent, tag, text = '', className = '') {
 }
 
 function showMessage(text, selector = '#message') {
+	messages.get(selector).shownAt = Date.now();
 	// A screen reader would announce an unchanged text again.
 	if (find(selector).textContent !== text) {
 		find(selector).textContent = text;
 	}
+}
+
+function resetMessage(selector) {
+	showMessage(messages.get(selector).initial, selector);
+}
+
+/** A disabled button would lose the focus to the start of the page, so its container takes it. */
+function setEnabled(button, enabled) {
+	if (!enabled && document.activeElement === button) {
+		button.parentElement.focus();
+	}
+	button.disabled = !enabled;
 }
 
 // Instances
@@ -134,24 +153,11 @@ function addInstance(port, index) {
 	append(header, 'strong', name);
 	const status = append(header, 'span', '', 'status');
 	append(header, 'br');
-	const buttons = ACTIONS.map(({ label, path, message }) => {
+	header.tabIndex = -1;
+	const buttons = Object.entries(FAULTS).map(([kind, { label }]) => {
 		const button = append(header, 'button', label);
-		button.onclick = async () => {
-			const clickedAt = Date.now();
-			showMessage(`${name} ${message}`);
-			if (label === 'Kill') {
-				instance.killedAt = clickedAt;
-			}
-			instance.pausing = label === 'Pause';
-			renderInstance(instance);
-			// A killed instance never responds, and a paused one only when it resumes.
-			await fetch(url(port, path), { method: 'POST' }).catch(() => {});
-			instance.pausing &&= instance.state === 'paused';
-			// Windows can take longer than REQUEST_TIMEOUT to refuse a connection, which polling would report as a pause.
-			if (label === 'Kill') {
-				setState(instance, 'killed', clickedAt);
-			}
-		};
+		button.ariaLabel = `${label} ${name}`;
+		button.onclick = () => requestFault(instance, kind);
 		header.append(' ');
 		return button;
 	});
@@ -162,12 +168,53 @@ function addInstance(port, index) {
 		state: 'unknown',
 		since: Date.now(),
 		respondedAt: 0,
-		killedAt: 0,
-		pausing: false,
+		clickedAt: 0,
+		// The kind and the start of a kill or pause that is under way.
+		fault: null,
 	};
 	instances.push(instance);
 	renderInstance(instance);
 	poll(instance);
+}
+
+async function requestFault(instance, kind) {
+	const clickedAt = instance.clickedAt = Date.now();
+	setFault(instance, { kind, since: clickedAt });
+	// A killed instance never responds, and a paused one only when it resumes.
+	const response = await fetch(url(instance.port, FAULTS[kind].path), { method: 'POST' }).catch(() => null);
+	if (response) {
+		instance.clickedAt = 0;
+		setFault(instance, null);
+	}
+	if (response?.ok === false) {
+		showMessage(`${instance.name} ${response.status === 409 ? 'was already about to pause or exit' : 'failed to perform the action'}.`);
+	}
+	// Windows can take longer than REQUEST_TIMEOUT to refuse a connection, which polling would report as a pause.
+	if (!response && kind === 'KILL') {
+		setState(instance, 'killed', clickedAt);
+	}
+}
+
+/** Applies the faults that any page has requested. A click on this one may not have been recorded yet. */
+function renderFaults({ faults }, requestedAt) {
+	for (const instance of instances) {
+		const fault = faults.find((each) => each.instance === instance.id);
+		if (fault || requestedAt - instance.clickedAt > REQUEST_TIMEOUT) {
+			setFault(instance, fault ? { kind: fault.kind, since: Date.now() - fault.ageMillis } : null);
+		}
+	}
+}
+
+function setFault(instance, fault) {
+	const describe = ({ kind }) => `${instance.name} ${FAULTS[kind].message}`;
+	if (fault && fault.kind !== instance.fault?.kind) {
+		showMessage(describe(fault));
+	}
+	else if (!fault && instance.fault && find('#message').textContent === describe(instance.fault)) {
+		resetMessage('#message');
+	}
+	instance.fault = fault;
+	renderInstance(instance);
 }
 
 async function poll(instance) {
@@ -180,6 +227,7 @@ async function poll(instance) {
 			renderEvents(instance, demo.events);
 			if (requestedAt > updatedAt) {
 				updatedAt = requestedAt;
+				renderFaults(demo, requestedAt);
 				renderSummary(demo);
 				renderInvoices(demo);
 				renderBacklog(demo);
@@ -191,7 +239,7 @@ async function poll(instance) {
 		}
 		renderInstance(instance);
 		if (instances.every((each) => !isOnline(each) && each.state !== 'unknown')) {
-			showMessage(instances.some(({ pausing }) => pausing)
+			showMessage(instances.some(isPausing)
 				? 'No instance is responding. The invoices continue when a paused instance resumes.'
 				: 'No instance is responding. Is the demo still running?');
 			find('#backlog').textContent = 'Invoices waiting: ?';
@@ -204,12 +252,15 @@ function setState(instance, state, since) {
 	if (state === instance.state) {
 		return;
 	}
-	if (!isAnyOnline()) {
-		showMessage(defaultMessage);
-		find('#switch-message').textContent = '';
+	if (!isAnyOnline() && instance.state !== 'unknown') {
+		resetMessage('#message');
+		resetMessage('#switch-message');
 	}
 	else if (instance.state === 'killed' && state === 'follower') {
 		showMessage(`${instance.name} has restarted and rejoined the election.`);
+	}
+	else if (instance.state === 'leader' && find('#message').textContent.endsWith('is now the leader.')) {
+		resetMessage('#message');
 	}
 	if (state === 'leader') {
 		if (leader && leader !== instance) {
@@ -219,35 +270,31 @@ function setState(instance, state, since) {
 		}
 		leader = instance;
 	}
-	// A resumed instance may respond to a poll before it responds to the request that paused it.
-	if (instance.state === 'paused') {
-		instance.pausing = false;
-	}
 	instance.state = state;
 	instance.since = since;
 }
 
 function renderInstance(instance) {
-	const elapsed = toSeconds(Date.now() - instance.since);
-	const [label, detail] = instance.pausing && isOnline(instance) ? ['Pausing…', ''] : {
+	const elapsed = toSeconds(Date.now() - (instance.fault ?? instance).since);
+	const [label, detail] = isPausing(instance) && !['paused', 'killed'].includes(instance.state) ? ['Pausing…', ''] : {
 		unknown: ['Connecting', '…'],
 		leader: ['Leader', ': importing orders'],
 		follower: ['Follower', ''],
-		paused: [instance.pausing ? 'Paused' : 'Not responding', ` for ${elapsed} s`],
+		paused: [isPausing(instance) ? 'Paused' : 'Not responding', ` for ${elapsed} s`],
 		killed: describeKilled(instance),
 	}[instance.state];
 	instance.header.className = instance.state;
 	instance.status.textContent = label;
 	append(instance.status, 'span', detail);
-	instance.buttons.forEach((button) => button.disabled = !isOnline(instance) || instance.pausing);
+	instance.buttons.forEach((button) => setEnabled(button, isOnline(instance) && !instance.fault));
 	for (const cell of document.querySelectorAll(`td:nth-of-type(${instances.indexOf(instance) + 1})`)) {
 		cell.classList.toggle('offline', !isOnline(instance));
 	}
 }
 
-/** Only a kill from this page has a known time, and only a running instance shows that the launcher is still there. */
-function describeKilled({ killedAt }) {
-	const untilRestart = RESTART_DELAY_SECONDS - toSeconds(Date.now() - killedAt);
+/** Only a kill from a page has a known time, and only a running instance shows that the launcher is still there. */
+function describeKilled({ fault }) {
+	const untilRestart = fault?.kind === 'KILL' ? RESTART_DELAY_SECONDS - toSeconds(Date.now() - fault.since) : 0;
 	if (untilRestart > 0) {
 		return ['Killed', `, restarting in ${untilRestart} s`];
 	}
@@ -315,6 +362,9 @@ function renderSummary({ store, dlockEnabled, duplicatesWithDlock, duplicatesWit
 	find('#duplicates-with b').classList.toggle('nonzero', duplicatesWithDlock > 0);
 	renderDuplicates('#duplicates-without', duplicatesWithoutDlock);
 	find('#duplicates-without').hidden = dlockEnabled && duplicatesWithoutDlock === 0;
+	if (find('#switch').ariaChecked !== String(dlockEnabled)) {
+		resetMessage('#switch-message');
+	}
 	find('#switch').setAttribute('aria-checked', dlockEnabled);
 	find('#switch span').textContent = dlockEnabled ? 'dlock enabled' : 'dlock disabled';
 	find('#code').className = dlockEnabled ? '' : 'off';
@@ -429,8 +479,18 @@ function renderRedis({ servers, ready }) {
 		card.className = role.toLowerCase();
 		card.lastChild.textContent = ROLES[role];
 	});
+	if (!failover && settled.master && settled.master !== currentMaster()) {
+		failover = { from: settled.master, term: settled.term, requestedAt: Date.now(), elsewhere: true };
+		showRedisMessage(`${failover.from} is being replaced…`);
+	}
 	if (failover) {
 		followFailover(ready);
+	}
+	else if (settled.term !== currentTerm()) {
+		resetMessage('#redis-message');
+	}
+	if (!failover) {
+		settled = { master: currentMaster(), term: currentTerm() };
 	}
 	enableRedisActions(ready && (!failover || failover.seconds !== undefined));
 }
@@ -440,8 +500,9 @@ function followFailover(ready) {
 	const elapsed = toSeconds(Date.now() - failover.requestedAt);
 	if (master && master !== failover.from) {
 		failover.seconds ??= elapsed;
+		const time = formatTime(failover.requestedAt + 1000 * failover.seconds) + (failover.elsewhere ? '' : `, after ${failover.seconds} s`);
 		const progress = ready ? describeLeadership() : `Waiting for ${failover.from} to rejoin as a replica…`;
-		showRedisMessage(`${master} became the master after ${failover.seconds} s. ${progress}`);
+		showRedisMessage(`${master} became the master at ${time}. ${progress}`);
 		if (ready && currentTerm()) {
 			failover = null;
 		}
@@ -465,14 +526,14 @@ async function requestFailover(path, message) {
 	enableRedisActions(false);
 	showRedisMessage(`${failover.from} ${message}`);
 	const failure = await perform(path);
-	if (failure) {
-		showRedisMessage(`The failover was not confirmed. ${failure}`);
-		failover = null;
+	if (failure && failover && failover.seconds === undefined) {
+		showRedisMessage(`The failover was not confirmed. ${failure.reason}`);
+		failover = failure.pending ? failover : null;
 	}
 }
 
 function enableRedisActions(enabled) {
-	document.querySelectorAll('#redis button').forEach((button) => button.disabled = !enabled);
+	document.querySelectorAll('#redis button').forEach((button) => setEnabled(button, enabled));
 }
 
 function showRedisMessage(text) {
@@ -527,16 +588,34 @@ function describeAttempt({ instanceId, status }, index) {
 
 find('#switch').onclick = async () => {
 	const enabled = find('#switch').getAttribute('aria-checked') !== 'true';
-	find('#switch-message').textContent = '';
+	resetMessage('#switch-message');
 	find('#switch').setAttribute('aria-busy', true);
-	find('#switch-message').textContent = await perform(`/demo/dlock?enabled=${enabled}`) ?? '';
+	const failure = await perform(`/demo/dlock?enabled=${enabled}`);
+	if (failure && find('#switch').ariaChecked !== String(enabled)) {
+		showMessage(failure.reason, '#switch-message');
+	}
 	find('#switch').removeAttribute('aria-busy');
 };
 
 find('#failover').onclick = () => requestFailover('/demo/redis/failover', 'is being replaced by a replica…');
 find('#kill-master').onclick = () => requestFailover('/demo/redis/kill', 'was killed. The sentinels are electing a new master…');
 
-fetch('/demo').then((response) => response.json()).then(({ ports, sentinel }) => {
+async function loadSettings() {
+	for (;;) {
+		try {
+			return await (await send('GET', location.port, '/demo')).json();
+		}
+		catch {
+			showMessage('This instance is not responding. Retrying…');
+			await sleep(POLL_INTERVAL);
+		}
+	}
+}
+
+setInterval(() => messages.forEach(({ shownAt }, selector) => Date.now() - shownAt > MESSAGE_LIFETIME && resetMessage(selector)), 1000);
+
+loadSettings().then(({ ports, sentinel }) => {
+	resetMessage('#message');
 	find('#title').firstChild.textContent = ports.length === 1 ? 'One instance.' : 'Three instances.';
 	ports.forEach(addInstance);
 	pollAnyInstance('/actuator/dlock/jobs', renderJobs, renderUnknownJobs);

@@ -49,6 +49,8 @@ class DemoController {
 
 	private final LockEventRecorder events;
 
+	private final Faults faults;
+
 	private final String instanceName;
 
 	private final String store;
@@ -58,7 +60,7 @@ class DemoController {
 	private final boolean sentinel;
 
 	DemoController(JdbcClient jdbc, LockRegistry locks, DlockSwitch dlockSwitch, InvoiceRepository invoices,
-			AccountService accounts, PausingInvoicePrinter printer, LockEventRecorder events,
+			AccountService accounts, PausingInvoicePrinter printer, LockEventRecorder events, Faults faults,
 			@Value("${dlock.instance-id}") String instanceName, @Value("${demo.store:${dlock.store}}") String store,
 			@Value("${demo.ports:${server.port:8080}}") List<Integer> ports, Environment environment) {
 		this.jdbc = jdbc;
@@ -68,6 +70,7 @@ class DemoController {
 		this.accounts = accounts;
 		this.printer = printer;
 		this.events = events;
+		this.faults = faults;
 		this.instanceName = instanceName;
 		this.store = store;
 		this.ports = ports;
@@ -81,7 +84,7 @@ class DemoController {
 		Counts counts = count();
 		return new State(this.ports, this.store, this.sentinel, this.dlockSwitch.isEnabled(), leader,
 				counts.lockedDuplicates(), counts.duplicates() - counts.lockedDuplicates(), counts.waiting(), visible,
-				findDeliveries(visible), this.events.getEntries());
+				findDeliveries(visible), this.faults.findAll(), this.events.getEntries());
 	}
 
 	/** Finds the latest invoices or, during a backlog, those that are being sent. */
@@ -131,12 +134,23 @@ class DemoController {
 
 	@PostMapping("/demo/kill")
 	void kill() {
-		Runtime.getRuntime().halt(1);
+		this.faults.begin(Faults.Kind.KILL);
+		Runtime.getRuntime().halt(Faults.KILLED);
 	}
 
 	/** Pauses this JVM while it charges an invoice, so that its commit is stale. */
 	@PostMapping("/demo/pause")
 	void pause() throws InterruptedException {
+		this.faults.begin(Faults.Kind.PAUSE);
+		try {
+			chargeWithPause();
+		}
+		finally {
+			this.faults.end();
+		}
+	}
+
+	private void chargeWithPause() throws InterruptedException {
 		// The names end in consecutive digits, so their hash codes are consecutive too.
 		String customer = PAUSE_CUSTOMERS.get(Math.floorMod(this.instanceName.hashCode(), PAUSE_CUSTOMERS.size()));
 		Invoice invoice = this.invoices.create(customer, 100);
@@ -162,11 +176,12 @@ class DemoController {
 	 * @param waiting the number of invoices that have not been sent
 	 * @param invoices the invoices that have a row on the page, newest first
 	 * @param deliveries the attempts to send those invoices, oldest first
+	 * @param faults the kills and pauses that are under way
 	 * @param events the recent lifecycle events of this instance
 	 */
 	record State(List<Integer> ports, String store, boolean sentinel, boolean dlockEnabled, boolean leader,
 			int duplicatesWithDlock, int duplicatesWithoutDlock, int waiting, List<VisibleInvoice> invoices,
-			List<Delivery> deliveries, List<LockEventRecorder.Entry> events) {
+			List<Delivery> deliveries, List<Faults.Fault> faults, List<LockEventRecorder.Entry> events) {
 	}
 
 	/**

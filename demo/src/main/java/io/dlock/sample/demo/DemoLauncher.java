@@ -47,12 +47,13 @@ public final class DemoLauncher {
 		this.arguments.add("--demo.ports=" + StringUtils.collectionToCommaDelimitedString(this.ports));
 		// The page queries the other instances if the one that served it is killed.
 		this.arguments.add("--management.endpoints.web.cors.allowed-origins=*");
+		List<Process> instances = new ArrayList<>();
 		for (int port : this.ports) {
-			this.supervisor.start(() -> instanceCommand(port));
+			instances.add(this.supervisor.start(() -> instanceCommand(port)));
 		}
 		StringBuilder urls = new StringBuilder();
 		for (int port : this.ports) {
-			Ports.awaitOpen(port);
+			Ports.awaitOpen(port, instances.get(this.ports.indexOf(port)));
 			urls.append("  http://localhost:").append(port).append('\n');
 		}
 		System.out.println("""

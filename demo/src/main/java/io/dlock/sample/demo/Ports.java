@@ -5,7 +5,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
-import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -15,8 +14,6 @@ import java.util.stream.IntStream;
  * Finds and probes TCP ports.
  */
 final class Ports {
-
-	private static final Duration STARTUP_TIMEOUT = Duration.ofMinutes(2);
 
 	private Ports() {
 	}
@@ -46,13 +43,12 @@ final class Ports {
 		}
 	}
 
-	/** Waits until a local port accepts connections. */
-	static void awaitOpen(int port) throws InterruptedException {
-		long deadline = System.nanoTime() + STARTUP_TIMEOUT.toNanos();
+	/** Waits until an instance accepts connections, however slowly it starts. */
+	static void awaitOpen(int port, Process instance) throws InterruptedException {
 		while (!isOpen(InetAddress.getLoopbackAddress().getHostAddress(), port)) {
-			if (System.nanoTime() - deadline > 0) {
-				throw new IllegalStateException("The instance on port %s did not start within %s minutes"
-					.formatted(port, STARTUP_TIMEOUT.toMinutes()));
+			if (!instance.isAlive() && instance.exitValue() != Faults.KILLED) {
+				throw new IllegalStateException(
+						"The instance on port %s failed to start. See its log above".formatted(port));
 			}
 			Thread.sleep(50);
 		}

@@ -1,6 +1,7 @@
 package io.dlock.sample.demo;
 
 import java.util.List;
+import java.util.Map;
 
 import io.dlock.internal.actuate.DlockEndpoint;
 import io.dlock.sample.SampleApplication;
@@ -12,10 +13,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.openqa.selenium.By;
+import org.openqa.selenium.WebElement;
 import org.openqa.selenium.chrome.ChromeDriver;
 
 import org.springframework.boot.SpringApplication;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.jdbc.core.simple.JdbcClient;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -78,6 +81,57 @@ class DemoPageTests {
 		assertThat(browser.findElement(By.id("kill-master")).isEnabled()).isTrue();
 		browser.executeScript("elected = true");
 		await().untilAsserted(() -> assertThat(text("#redis-message")).endsWith("won a new election."));
+	}
+
+	@Test
+	void pendingPauseSurvivesReloadAndKeepsFocus() {
+		JdbcClient jdbc = application.getBean(JdbcClient.class);
+		WebElement pause = browser.findElement(By.cssSelector("[aria-label='Pause Instance 2']"));
+		await().until(pause::isEnabled);
+		browser.executeScript("arguments[0].focus()", pause);
+		jdbc.sql("INSERT INTO demo_fault (instance, kind) VALUES ('instance-2', 'PAUSE')").update();
+		try {
+			await().until(() -> !pause.isEnabled());
+			assertThat(browser.switchTo().activeElement().getText()).startsWith("Instance 2");
+			open();
+			await()
+				.until(() -> text("thead").contains("Pausing") && text("#message").contains("Instance 2 is charging"));
+			assertThat(browser.findElement(By.cssSelector("[aria-label='Kill Instance 2']")).isEnabled()).isFalse();
+		}
+		finally {
+			jdbc.sql("DELETE FROM demo_fault").update();
+		}
+		await().until(() -> !text("thead").contains("Pausing") && !text("#message").contains("is charging"));
+	}
+
+	@Test
+	void failedFirstRequestIsRetried() {
+		String failOnce = "const real = fetch; window.down = true; fetch = (...all) => down ? Promise.reject(new TypeError()) : real(...all)";
+		Map<String, Object> script = browser.executeCdpCommand("Page.addScriptToEvaluateOnNewDocument",
+				Map.of("source", failOnce));
+		browser.navigate().refresh();
+		browser.executeCdpCommand("Page.removeScriptToEvaluateOnNewDocument", script);
+		await().until(() -> text("#message").contains("Retrying"));
+		assertThat(text("#duplicates-with b")).isEqualTo("?");
+		browser.executeScript("down = false");
+		await().until(() -> text("thead").contains("Leader") && !text("#message").contains("Retrying"));
+	}
+
+	@Test
+	void failoverMessageFollowsLateResponseAndFailoverFromAnotherPage() {
+		browser.executeScript("""
+				const original = fetch;
+				fetch = (url, options) => options.method === 'POST'
+					? Promise.reject(new DOMException('', 'TimeoutError')) : original(url, options);
+				window.showRoles = (...roles) => renderRedis({ ready: true, servers: roles.map((role) => ({ role })) });
+				document.querySelector('#redis').hidden = false;
+				showRoles('MASTER', 'REPLICA', 'REPLICA')""");
+		browser.findElement(By.id("failover")).click();
+		await().until(() -> text("#redis-message").contains("not confirmed"));
+		browser.executeScript("showRoles('REPLICA', 'MASTER', 'REPLICA')");
+		assertThat(text("#redis-message")).matches("Server B became the master at [\\d:]+, after .*");
+		browser.executeScript("showRoles('REPLICA', 'REPLICA', 'MASTER')");
+		assertThat(text("#redis-message")).startsWith("Server C became the master at ");
 	}
 
 	@ParameterizedTest
