@@ -19,7 +19,7 @@
 		<maven.deploy.skip>true</maven.deploy.skip>
 
 		<!-- The compiler. Spring Boot manages the version of the libraries. -->
-		<kotlin.version>2.4.21</kotlin.version>
+		<kotlin.version>2.5.0</kotlin.version>
 		<!-- A daemon would outlive the build. -->
 		<kotlin.compiler.daemon>false</kotlin.compiler.daemon>
 	</properties>
