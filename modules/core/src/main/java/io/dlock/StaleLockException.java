@@ -39,11 +39,11 @@ import org.springframework.dao.PessimisticLockingFailureException;
  * <p>
  * In a blocking {@code afterCommit()} callback, a rejected transaction fails with a
  * {@link LockException} instead, so that the enclosing transaction, which has committed,
- * is not retried. A reactive callback can receive this exception, but the caller of a
- * locked method that encloses the committed transaction receives a
- * {@link LockLostException}. On a virtual thread, the interrupt that follows a loss can
- * close the connection. The caller then receives Spring's rollback or commit failure, and
- * after the latter, the changes may have been committed.
+ * is not retried. A reactive callback receives this exception itself. The caller of the
+ * committed transaction then gets an {@link IllegalStateException} from Spring, or a
+ * {@link LockLostException} if its own lock was lost. On a virtual thread, the interrupt
+ * that follows a loss can close the connection. The caller then receives Spring's
+ * rollback or commit failure, and after the latter, the changes may have been committed.
  *
  * @since 0.1.0
  * @see LockLostException

@@ -17,8 +17,8 @@ import io.dlock.internal.core.AdmissionRequest;
 import io.dlock.internal.core.CallContext;
 import io.dlock.internal.core.DefaultLeaseGroup;
 import io.dlock.internal.core.DefaultSemaphore;
+import io.dlock.internal.core.LeaseTasks;
 import io.dlock.internal.core.LockRequest;
-import io.dlock.internal.core.PinnedLeases;
 import io.dlock.internal.transaction.reactive.ReactiveTransactionLeases;
 import io.dlock.internal.transaction.reactive.WorkCancellation;
 import org.jspecify.annotations.Nullable;
@@ -295,11 +295,11 @@ public final class LockedSubscription<T> {
 		ReactiveTransactionLeases holder = (this.ownTransaction != null) ? this.ownTransaction : this.transaction;
 		Lease held = (holder != null) ? holder.leaseOf(lost.key()) : null;
 		Runnable attempt = () -> Objects.requireNonNullElse(this.methodCancellation, call).cancelIfSimple();
-		call.stop(reason, (held != null) ? () -> PinnedLeases.whenReservationEnds(held, attempt) : attempt);
+		call.stop(reason, (held != null) ? () -> LeaseTasks.whenReservationEnds(held, attempt) : attempt);
 	}
 
 	private void cancelAfterTtl(Lease lost, WorkCancellation call) {
-		PinnedLeases.scheduleAfterTtl(lost, () -> {
+		LeaseTasks.scheduleAfterTtl(lost, () -> {
 			if (!this.ended.isDone()) {
 				cancelAfterTtl(lost, call);
 				Objects.requireNonNullElse(this.methodCancellation, call).cancelUnlessNested();

@@ -103,8 +103,9 @@ public final class ReactiveCall {
 				return proceed(); // Other advice has subscribed with its own context.
 			}
 			SubscriberContext.joinOwnTransaction(context, call, () -> transactionManager() != null);
-			return context.get(LockedSubscription.class)
-				.stoppable(Flux.defer(() -> SubscriberContext.runOnBehalfOf(call, this::proceed)), context);
+			LockedSubscription<?> subscription = context.get(LockedSubscription.class);
+			return subscription.stoppable(Flux.defer(() -> SubscriberContext.runOnBehalfOf(call, this::proceed)),
+					context);
 		}));
 	}
 

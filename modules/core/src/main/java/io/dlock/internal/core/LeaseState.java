@@ -360,7 +360,7 @@ final class LeaseState implements TransactionLeaseView {
 		this.lossListeners.removeAll(listeners);
 	}
 
-	/** See {@link PinnedLeases#whenReservationEnds}. */
+	/** See {@link LeaseTasks#whenReservationEnds}. */
 	void whenReservationEnds(Runnable action) {
 		var _ = this.reservationEnded.thenRunAsync(action, this.events);
 	}

@@ -24,12 +24,22 @@ public final class GateHealth {
 	/** The start of the name of each manager's logger for unfenced commits. */
 	static final String LOGGER_PREFIX = "io.dlock.unfenced.";
 
+	/** The risk if a manager's commits cannot take advisory locks. */
+	public static final String DELAYED_COMMIT = """
+			A delayed commit of transaction manager '{}' can overwrite the work of a lock's next holder. Set \
+			dlock.fence.table to prevent that with JDBC, or dlock.fence.advisory-locks=false to accept it""";
+
+	/** The risk if they cannot set the {@link IdleTimeout}. */
+	static final String VANISHED_HOST = """
+			A host that fails during a commit of transaction manager '{}' can block its lock for hours. Set a \
+			timeout for idle transactions on the server, and then dlock.fence.advisory-locks=false""";
+
 	/** How long a rejected statement is not retried, to spare the server's log. */
 	private static final Duration RETRY_DELAY = Duration.ofMinutes(1);
 
 	private final String managerName;
 
-	private final boolean locksKeys;
+	private final String risk;
 
 	private final AtomicBoolean warned = new AtomicBoolean();
 
@@ -42,11 +52,11 @@ public final class GateHealth {
 	/**
 	 * Creates an instance that has seen no database yet.
 	 * @param managerName the name of the manager in log messages
-	 * @param locksKeys false if the gate only sets the idle timeout
+	 * @param risk the start of the warning
 	 */
-	public GateHealth(String managerName, boolean locksKeys) {
+	public GateHealth(String managerName, String risk) {
 		this.managerName = managerName;
-		this.locksKeys = locksKeys;
+		this.risk = risk;
 	}
 
 	/** Returns for how long a session may be silent while it commits under leases. */
@@ -105,14 +115,8 @@ public final class GateHealth {
 
 	void warnOnce(String reason) {
 		if (!this.warned.getAndSet(true)) {
-			String risk = this.locksKeys ? """
-					A delayed commit of transaction manager '{}' can overwrite the work of a lock's next holder. Set \
-					dlock.fence.table to prevent that with JDBC, or dlock.fence.advisory-locks=false to accept it"""
-					: """
-							A host that fails during a commit of transaction manager '{}' can block its lock for hours. Set a \
-							timeout for idle transactions on the server, and then dlock.fence.advisory-locks=false""";
 			LoggerFactory.getLogger(LOGGER_PREFIX + this.managerName)
-				.warn(risk + ". The cause is that {}", this.managerName, reason);
+				.warn(this.risk + ". The cause is that {}", this.managerName, reason);
 		}
 	}
 

@@ -8,10 +8,12 @@
  * by default.
  * <li>{@link io.dlock.internal.fence.CommitGate} is the default, and makes the next
  * holder wait for a commit that is under way.
- * <li>{@link io.dlock.internal.fence.JdbcFence} replaces it if there is a fence table. It
- * reads the version of the lock's fence row before the lease's first transaction, and
+ * <li>{@link io.dlock.internal.fence.TableFence} replaces it if there is a fence table.
+ * It reads the version of the lock's fence row before the lease's first transaction, and
  * each commit advances the row only if no other holder has done so in the meantime.
- * <li>{@code FenceTable} contains the SQL.
+ * <li>{@code FenceTable} contains the SQL, and
+ * {@link io.dlock.internal.fence.IdleTimeout} keeps a vanished host from locking its
+ * rows.
  * <li>{@link io.dlock.internal.fence.TransactionFence} applies either fence to
  * Spring-managed transactions, and {@code UnfencedCommitWarning} reports those that no
  * fence covers.

@@ -7,6 +7,9 @@ import java.util.function.Supplier;
 import javax.sql.DataSource;
 
 import io.dlock.internal.fence.CommitGate;
+import io.dlock.internal.fence.CommitGate.Coverage;
+import io.dlock.internal.fence.Fence;
+import io.dlock.internal.fence.IdleTimeout;
 import io.dlock.internal.fence.PlainPool;
 import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.fence.TransactionResources;
@@ -52,19 +55,19 @@ final class FenceSelection {
 	synchronized void register(Object manager, String name) {
 		DataSource dataSource = (this.policy != GatePolicy.NEVER) ? TransactionResources.dataSource(manager) : null;
 		if (dataSource != null && this.gates.stream().noneMatch((gate) -> gate.dataSource() == dataSource)) {
-			this.gates.add(createGate(name, dataSource, true));
-			this.idleTimeouts.add(createGate(name, dataSource, false));
+			String optIn = (this.policy == GatePolicy.IF_TESTED) ? optIn() : null;
+			Coverage covered = (connection) -> this.tablesSuffice
+					&& TransactionFence.anyAppliesTo(tables(), dataSource, connection);
+			this.gates.add(whereEnabled(new CommitGate(name, dataSource, optIn, covered), dataSource));
+			this.idleTimeouts.add(whereEnabled(new IdleTimeout(name, optIn, covered), dataSource));
 		}
 	}
 
-	private TransactionFence createGate(String name, DataSource dataSource, boolean locksKeys) {
-		boolean isDefault = this.policy == GatePolicy.IF_TESTED;
-		CommitGate gate = new CommitGate(name, dataSource, locksKeys, isDefault ? optIn() : null,
-				(connection) -> this.tablesSuffice && TransactionFence.anyAppliesTo(tables(), dataSource, connection));
-		boolean enabled = !isDefault || PlainPool.findObstacle(dataSource) == null;
+	private TransactionFence whereEnabled(Fence fence, DataSource dataSource) {
+		boolean enabled = !fence.isDefault() || PlainPool.findObstacle(dataSource) == null;
 		return new TransactionFence(
 				() -> (enabled || tables().stream().map(TransactionFence::dataSource).anyMatch(dataSource::equals))
-						? gate : null,
+						? fence : null,
 				dataSource);
 	}
 

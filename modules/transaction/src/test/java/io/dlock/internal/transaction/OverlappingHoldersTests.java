@@ -13,7 +13,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import io.dlock.LockLostException;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.RegistrySettings;
-import io.dlock.internal.fence.JdbcFence;
+import io.dlock.internal.fence.TableFence;
 import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.testing.DatabaseServer;
@@ -56,7 +56,7 @@ class OverlappingHoldersTests {
 		try (DatabaseServer server = DatabaseServer.start(); HikariDataSource database = new HikariDataSource()) {
 			database.setJdbcUrl(server.url());
 			database.setUsername("dlock");
-			JdbcFence fence = new JdbcFence("dlock_fence");
+			TableFence fence = new TableFence("dlock_fence");
 			server.execute(SchemaScripts.CREATE_FENCE_TABLE,
 					"CREATE TABLE account (id INT PRIMARY KEY, balance INT NOT NULL)",
 					"INSERT INTO account VALUES (1, 0)");
@@ -84,7 +84,7 @@ class OverlappingHoldersTests {
 
 		private final JdbcTemplate database;
 
-		Instance(int number, DataSource dataSource, JdbcFence fence) {
+		Instance(int number, DataSource dataSource, TableFence fence) {
 			this.random = new Random(number);
 			this.database = new JdbcTemplate(dataSource);
 			this.locks = new DefaultLockRegistry(OverlappingHoldersTests.this.store.forAnotherInstance(),

@@ -13,7 +13,7 @@ import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.PermitLeases;
 import io.dlock.internal.core.RegistrySettings;
-import io.dlock.internal.fence.JdbcFence;
+import io.dlock.internal.fence.TableFence;
 import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.testing.DatabaseServer;
@@ -210,7 +210,7 @@ class SharedLockTransactionTests {
 					new RegistrySettings(name, Duration.ofMinutes(1), Duration.ofSeconds(2)), List.of());
 			this.readLock = this.locks.obtainReadWriteLock("key").readLock();
 			this.writeLock = this.locks.obtainReadWriteLock("key").writeLock();
-			List<TransactionFence> fences = List.of(new TransactionFence(new JdbcFence("dlock_fence"), database));
+			List<TransactionFence> fences = List.of(new TransactionFence(new TableFence("dlock_fence"), database));
 			SpringTransactionBinding binding = TestBindings.create(() -> fences, Duration.ofMinutes(1));
 			JdbcTransactionManager manager = new JdbcTransactionManager(database);
 			binding.register(manager, "manager");

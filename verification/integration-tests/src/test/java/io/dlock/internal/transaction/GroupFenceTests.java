@@ -20,7 +20,7 @@ import io.dlock.LockLostException;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLockRegistry;
 import io.dlock.internal.core.RegistrySettings;
-import io.dlock.internal.fence.JdbcFence;
+import io.dlock.internal.fence.TableFence;
 import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.testing.DatabaseServer;
@@ -266,7 +266,7 @@ class GroupFenceTests {
 			this.transaction = new TransactionTemplate(manager);
 			this.locks = new DefaultLockRegistry(GroupFenceTests.this.store.forAnotherInstance(),
 					new RegistrySettings(name, Duration.ofHours(1), Duration.ofSeconds(2)), List.of());
-			List<TransactionFence> fences = List.of(new TransactionFence(new JdbcFence("dlock_fence"), dataSource));
+			List<TransactionFence> fences = List.of(new TransactionFence(new TableFence("dlock_fence"), dataSource));
 			SpringTransactionBinding binding = TestBindings.create(() -> fences, Duration.ofSeconds(2));
 			binding.register(manager, name);
 			this.locks.setTransactionBinding(binding);

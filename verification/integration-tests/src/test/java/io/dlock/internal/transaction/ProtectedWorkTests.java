@@ -27,7 +27,7 @@ import io.dlock.autoconfigure.DlockShedLockAutoConfiguration;
 import io.dlock.context.CurrentLock;
 import io.dlock.event.LockAcquiredEvent;
 import io.dlock.internal.core.Elections;
-import io.dlock.internal.fence.JdbcFence;
+import io.dlock.internal.fence.TableFence;
 import io.dlock.internal.fence.TransactionFence;
 import io.dlock.internal.sql.RowId;
 import io.dlock.internal.testsupport.InMemoryLocks;
@@ -223,7 +223,7 @@ class ProtectedWorkTests {
 
 		@Bean
 		SpringTransactionBinding binding(DataSource dataSource) {
-			List<TransactionFence> fences = List.of(new TransactionFence(new JdbcFence("dlock_fence"), dataSource));
+			List<TransactionFence> fences = List.of(new TransactionFence(new TableFence("dlock_fence"), dataSource));
 			return TestBindings.create(() -> fences, Duration.ofHours(1));
 		}
 

@@ -11,7 +11,7 @@ import com.atomikos.jdbc.AtomikosDataSourceBean;
 import com.zaxxer.hikari.HikariDataSource;
 import io.dlock.annotation.WithLock;
 import io.dlock.internal.aop.AopTestContext;
-import io.dlock.internal.fence.JdbcFence;
+import io.dlock.internal.fence.TableFence;
 import io.dlock.internal.fence.TransactionFence;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
@@ -93,7 +93,7 @@ final class TransactionalApplication {
 		this.jpa.afterPropertiesSet();
 		this.jdbc = new JdbcTemplate(this.pool);
 		this.entities = SharedEntityManagerCreator.createSharedEntityManager(this.jpa.getObject());
-		List<TransactionFence> fences = List.of(new TransactionFence(new JdbcFence("dlock_fence"), this.pool));
+		List<TransactionFence> fences = List.of(new TransactionFence(new TableFence("dlock_fence"), this.pool));
 		this.binding = TestBindings.create(() -> fences, Duration.ofHours(1));
 		this.context.locks.registry().setTransactionBinding(this.binding);
 		this.context.beans.registerBean(SpringTransactionBinding.class, () -> this.binding);

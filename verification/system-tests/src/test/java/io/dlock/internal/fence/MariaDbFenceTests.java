@@ -44,10 +44,10 @@ class MariaDbFenceTests {
 			Lease lease = mock();
 			given(lease.key()).willReturn("account");
 			given(lease.fencingToken()).willReturn(2L);
-			new JdbcFence("dlock_fence").check(recorded, List.of(lease), OPTIONS);
+			new TableFence("dlock_fence").check(recorded, List.of(lease), OPTIONS);
 			given(lease.fencingToken()).willReturn(1L);
 			assertThatExceptionOfType(SQLException.class)
-				.isThrownBy(() -> new JdbcFence("dlock_fence").check(recorded, List.of(lease), OPTIONS))
+				.isThrownBy(() -> new TableFence("dlock_fence").check(recorded, List.of(lease), OPTIONS))
 				.withMessageContaining("another holder");
 			// Before 11.6.2, MariaDB ignores the comment that contains the number.
 			ArgumentCaptor<String> statements = ArgumentCaptor.captor();
@@ -67,7 +67,7 @@ class MariaDbFenceTests {
 							&& server.queryForInt("SELECT 0 /*M!110602 + 1 */") == 0,
 					"Requires optional snapshot isolation: install MariaDB 10.11.8 or a later version before 11.6.2");
 			server.execute(SchemaScript.of(connection).createTable(Table.FENCE, "dlock_fence"));
-			JdbcFence fence = new JdbcFence("dlock_fence");
+			TableFence fence = new TableFence("dlock_fence");
 			Lease lease = mock();
 			given(lease.key()).willReturn("account");
 			given(lease.fencingToken()).willReturn(1L);
@@ -78,7 +78,7 @@ class MariaDbFenceTests {
 			assertThatExceptionOfType(SQLException.class)
 				.isThrownBy(() -> fence.check(connection, List.of(lease), OPTIONS))
 				.extracting(SQLException::getSQLState)
-				.isEqualTo(JdbcFence.CONFLICT_SQL_STATE);
+				.isEqualTo(TableFence.CONFLICT_SQL_STATE);
 			connection.rollback();
 			fence.check(connection, List.of(lease), OPTIONS);
 		}

@@ -1,7 +1,7 @@
 package io.dlock.internal.store.jdbc;
 
-import io.dlock.internal.fence.JdbcFence;
-import io.dlock.internal.fence.JdbcFence.Address;
+import io.dlock.internal.fence.TableFence;
+import io.dlock.internal.fence.TableFence.Address;
 import io.dlock.internal.store.StoreEpoch;
 
 /**
@@ -12,7 +12,7 @@ import io.dlock.internal.store.StoreEpoch;
  * @param table the lock table on that connection
  * @param tables where the tables are
  * @param epoch identifies the server process and its data
- * @param address the user and URL, as the {@link JdbcFence} compares them
+ * @param address the user and URL, as the {@link TableFence} compares them
  */
 record VerifiedConnection(StoreConnection connection, LockTable table, SchemaVerifier.Tables tables, StoreEpoch epoch,
 		Address address) {

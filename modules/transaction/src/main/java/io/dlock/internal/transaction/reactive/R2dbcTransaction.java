@@ -11,6 +11,7 @@ import java.util.function.Supplier;
 
 import io.dlock.Lease;
 import io.dlock.internal.core.DefaultLeaseGroup;
+import io.dlock.internal.core.LeaseTasks;
 import io.dlock.internal.core.PinnedLeases;
 import io.dlock.internal.core.TransactionLeaseView;
 import io.dlock.internal.fence.GateHealth;
@@ -267,7 +268,7 @@ final class R2dbcTransaction {
 		// A transaction can outlive the call that has begun it, and thus its locks.
 		List<TransactionLeaseView> leases = this.check.leases().stream().filter(Lease::isValid).toList();
 		return this.gate.lock(leases)
-			.then(Mono.fromFuture(() -> PinnedLeases.onEventThread(this.verifier.revalidate(leases), leases), true));
+			.then(Mono.fromFuture(() -> LeaseTasks.onEventThread(this.verifier.revalidate(leases), leases), true));
 	}
 
 	Mono<Void> rollback() {

@@ -22,7 +22,8 @@ public record R2dbcTransactionManagerPostProcessor(ObjectProvider<SpringTransact
 	public Object postProcessAfterInitialization(Object bean, String beanName) {
 		if (bean instanceof R2dbcTransactionManager manager && manager.getConnectionFactory() != null
 				&& !(manager.getConnectionFactory() instanceof ObservedConnectionFactory)) {
-			GateHealth health = this.advisoryLocks.getAsBoolean() ? new GateHealth(beanName, true) : null;
+			GateHealth health = this.advisoryLocks.getAsBoolean() ? new GateHealth(beanName, GateHealth.DELAYED_COMMIT)
+					: null;
 			manager.setConnectionFactory(
 					new ObservedConnectionFactory(manager.getConnectionFactory(), this.binding.getObject(), health));
 			if (health != null) {

@@ -18,6 +18,7 @@ import io.dlock.Lease;
 import io.dlock.LockLostException;
 import io.dlock.StaleLockException;
 import io.dlock.internal.core.DefaultLeaseGroup;
+import io.dlock.internal.core.LeaseTasks;
 import io.dlock.internal.core.PinnedLeases;
 import io.dlock.internal.core.TransactionLeaseView;
 import io.dlock.internal.transaction.CommitVerifier;
@@ -120,7 +121,7 @@ public final class ReactiveTransactionLeases implements TransactionSynchronizati
 		manager.registerSynchronization(created);
 		manager.registerSynchronization(new Release(created, transaction));
 		Collection<Lease> leases = created.leasesByKey.values();
-		PinnedLeases.whenUnreachable(created, () -> release(leases));
+		LeaseTasks.whenUnreachable(created, () -> release(leases));
 		return created;
 	}
 
@@ -261,7 +262,7 @@ public final class ReactiveTransactionLeases implements TransactionSynchronizati
 
 	@SuppressWarnings("ReferenceEquality") // The set identifies its transaction.
 	private void pollCommit(TransactionContext transaction, @Nullable Object synchronizations, int earlierSuspensions) {
-		PinnedLeases.schedule(this.leasesByKey.values(), COMMIT_POLL_INTERVAL, () -> {
+		LeaseTasks.schedule(this.leasesByKey.values(), COMMIT_POLL_INTERVAL, () -> {
 			synchronized (this) {
 				// A suspension also replaces the synchronizations.
 				if (this.completed || this.suspensions != earlierSuspensions) {
@@ -285,7 +286,7 @@ public final class ReactiveTransactionLeases implements TransactionSynchronizati
 	 */
 	private void releaseAfterTtl() {
 		for (Lease lease : this.leasesByKey.values()) {
-			PinnedLeases.scheduleAfterTtl(lease, () -> {
+			LeaseTasks.scheduleAfterTtl(lease, () -> {
 				try {
 					release(List.of(lease));
 				}

@@ -32,10 +32,10 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 /**
- * Tests for {@link JdbcFence}. Two instances hold a lock simultaneously, because the
+ * Tests for {@link TableFence}. Two instances hold a lock simultaneously, because the
  * store has lost the first grant.
  */
-class JdbcFenceTests {
+class TableFenceTests {
 
 	private static final Options OPTIONS = new Options(false, (_) -> null, "");
 
@@ -51,7 +51,7 @@ class JdbcFenceTests {
 
 	private final JdbcTemplate jdbc = new JdbcTemplate(this.database);
 
-	private final JdbcFence fence = new JdbcFence("dlock_fence");
+	private final TableFence fence = new TableFence("dlock_fence");
 
 	private DefaultLockRegistry registry(String name) {
 		return new DefaultLockRegistry(this.store.forAnotherInstance(),
@@ -209,7 +209,7 @@ class JdbcFenceTests {
 
 	@Test
 	void createWhenTableNameIsInvalidThrowsException() {
-		assertThatIllegalArgumentException().isThrownBy(() -> new JdbcFence("t; DROP TABLE account"));
+		assertThatIllegalArgumentException().isThrownBy(() -> new TableFence("t; DROP TABLE account"));
 	}
 
 	private Lease acquire(DefaultLockRegistry locks) throws InterruptedException {
@@ -233,7 +233,7 @@ class JdbcFenceTests {
 		assertThatExceptionOfType(SQLException.class)
 			.isThrownBy(() -> this.fence.check(connection, List.of(lease), OPTIONS))
 			.withMessageContaining("'account:1'")
-			.returns(JdbcFence.CONFLICT_SQL_STATE, SQLException::getSQLState);
+			.returns(TableFence.CONFLICT_SQL_STATE, SQLException::getSQLState);
 	}
 
 }

@@ -19,6 +19,7 @@ import io.dlock.LockLostException;
 import io.dlock.LossReason;
 import io.dlock.internal.fence.FenceTable.Conflict;
 import io.dlock.internal.fence.FenceTable.Options;
+import io.dlock.internal.sql.AdvisoryLocks;
 import io.dlock.internal.sql.Dialect;
 import io.dlock.internal.sql.RowId;
 import io.dlock.internal.sql.SchemaScript;
@@ -46,7 +47,7 @@ import org.slf4j.LoggerFactory;
  * The row is locked only during the commit, so a holder that is paused in the middle of
  * its work does not block the next one. This class is thread-safe.
  */
-public final class JdbcFence implements Fence {
+public final class TableFence implements Fence {
 
 	/** The SQL state of a rejected transaction, which can be retried. */
 	public static final String CONFLICT_SQL_STATE = "40001";
@@ -59,7 +60,7 @@ public final class JdbcFence implements Fence {
 	 */
 	private static final int CHUNK_SIZE = 500;
 
-	private static final Logger logger = LoggerFactory.getLogger(JdbcFence.class);
+	private static final Logger logger = LoggerFactory.getLogger(TableFence.class);
 
 	/** Identifies the only database of a fence that belongs to a lock store. */
 	private static final String STORE_DATABASE = "";
@@ -81,11 +82,11 @@ public final class JdbcFence implements Fence {
 	 * @param table the name of the table, optionally qualified with a schema
 	 * @throws IllegalArgumentException if the name is not a plain table name
 	 */
-	public JdbcFence(String table) {
+	public TableFence(String table) {
 		this(table, null);
 	}
 
-	public JdbcFence(String table, @Nullable Store store) {
+	public TableFence(String table, @Nullable Store store) {
 		if (!table.matches("(([\"`])[^\"`]+\\2\\.)?[\\w.$]+")) {
 			throw new IllegalArgumentException(
 					"Fence table name '" + table + "' must be an identifier, optionally qualified with a schema");
@@ -214,8 +215,9 @@ public final class JdbcFence implements Fence {
 
 	@Override
 	public Result beforeCommit(Commit commit, Connection connection) throws SQLException {
-		check(connection, commit.leases(),
-				new Options(commit.afterCompletion(), commit.lateness(), commit.idleTimeoutSql().toString()));
+		AdvisoryLocks locks = commit.setsIdleTimeout() ? Dialect.of(connection).advisoryLocks(connection) : null;
+		check(connection, commit.leases(), new Options(commit.afterCompletion(), commit.lateness(),
+				(locks != null) ? locks.lockSql(List.of(), GateHealth.idleSeconds(commit.leases())) : ""));
 		return Result.CHECKED;
 	}
 
