@@ -295,7 +295,13 @@ public final class LockedSubscription<T> {
 		ReactiveTransactionLeases holder = (this.ownTransaction != null) ? this.ownTransaction : this.transaction;
 		Lease held = (holder != null) ? holder.leaseOf(lost.key()) : null;
 		Runnable attempt = () -> Objects.requireNonNullElse(this.methodCancellation, call).cancelIfSimple();
-		call.stop(reason, (held != null) ? () -> LeaseTasks.whenReservationEnds(held, attempt) : attempt);
+		call.stop(reason);
+		if (held != null) {
+			LeaseTasks.whenReservationEnds(held, attempt);
+		}
+		else {
+			attempt.run();
+		}
 	}
 
 	private void cancelAfterTtl(Lease lost, WorkCancellation call) {
