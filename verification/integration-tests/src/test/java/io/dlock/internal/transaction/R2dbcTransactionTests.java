@@ -197,6 +197,17 @@ class R2dbcTransactionTests {
 		await().during(Duration.ofMillis(200)).failFast(() -> balance() != 0).until(() -> balance() == 0);
 	}
 
+	@Test
+	void resultThatCancellationHasDroppedDoesNotBlockRollback() {
+		String rows = "WITH RECURSIVE t (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM t WHERE n < 900) SELECT n FROM t";
+		Mono<?> dropped = first.client
+			.inConnection((connection) -> Mono.from(connection.createStatement(rows).execute()));
+		Mono<Void> call = steps
+			.lockedTransaction(steps.add().then(dropped).then(Mono.error(new ArithmeticException())));
+		assertThatExceptionOfType(ArithmeticException.class).isThrownBy(() -> call.block(Duration.ofSeconds(30)));
+		assertThat(balance()).isZero();
+	}
+
 	/** These statements also follow the end of the transaction, but are intended. */
 	@Test
 	void callbacksCanWriteAfterCommitAndAfterRollback() {

@@ -18,12 +18,14 @@ import io.dlock.internal.fence.GateHealth;
 import io.dlock.internal.transaction.CommitVerifier;
 import io.r2dbc.spi.Connection;
 import io.r2dbc.spi.IsolationLevel;
+import io.r2dbc.spi.Result;
 import io.r2dbc.spi.TransactionDefinition;
 import io.r2dbc.spi.Wrapped;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 import reactor.util.context.ContextView;
 
 import org.springframework.r2dbc.connection.R2dbcTransactionManager;
@@ -81,6 +83,8 @@ final class R2dbcTransaction {
 
 	/** Null unless the transaction has begun, and has not ended. */
 	private volatile @Nullable TransactionDefinition definition;
+
+	private volatile @Nullable Object lastResult;
 
 	private volatile boolean hasExecuted;
 
@@ -209,15 +213,22 @@ final class R2dbcTransaction {
 
 	/**
 	 * Sends a statement in its turn. Drivers send a statement even if its subscriber has
-	 * cancelled. Here, it either sees the cancellation, or the rollback waits for it.
+	 * cancelled. Here, it either sees the cancellation, or the rollback waits for it. A
+	 * cancellation waits until the driver has accepted the statement, or MySQL's would
+	 * hang.
 	 */
 	<T> Flux<T> execute(Publisher<T> statement) {
 		return Flux.from((subscriber) -> {
 			this.hasExecuted = true;
 			CompletableFuture<Void> turn = new CompletableFuture<>();
+			CompletableFuture<Void> sent = new CompletableFuture<>();
 			Mono.fromFuture(turn, true)
 				.then(Mono.deferContextual(this::checkStatement))
-				.thenMany(statement)
+				.thenMany(Flux.from(statement)
+					.doOnNext((result) -> this.lastResult = result)
+					.cancelOn(Schedulers.fromExecutor((cancellation) -> {
+						var _ = sent.thenRun(cancellation);
+					})))
 				.subscribe(subscriber);
 			CompletableFuture<Void> queued = new CompletableFuture<>();
 			synchronized (this) {
@@ -225,7 +236,8 @@ final class R2dbcTransaction {
 				// stack.
 				this.lastTurn = CompletableFuture.allOf(this.lastTurn, queued)
 					.thenCompose((_) -> awaitNewKeys(true).toFuture())
-					.handle((_, _) -> turn.complete(null));
+					.handle((_, _) -> turn.complete(null))
+					.thenRun(() -> sent.complete(null));
 			}
 			queued.complete(null); // Nothing runs under the monitor.
 		});
@@ -275,9 +287,20 @@ final class R2dbcTransaction {
 		Mono<Void> end = end().then(Mono.fromRunnable(() -> this.finished.complete(null)));
 		return Mono
 			.fromRunnable(() -> this.check.reject(new CancellationException("The transaction is being rolled back")))
-			.then(afterLastTurn(this.connection::rollbackTransaction))
+			.then(afterLastTurn(this::drainAndRollBack))
 			.onErrorResume((ex) -> end.then(Mono.error(ex)))
 			.then(end);
+	}
+
+	/**
+	 * A cancellation can drop a result before anything has subscribed to its rows, behind
+	 * which the rollback would wait forever. A second subscription merely fails.
+	 */
+	private Publisher<Void> drainAndRollBack() {
+		if (this.lastResult instanceof Result result) {
+			Flux.defer(result::getRowsUpdated).onErrorComplete().subscribe();
+		}
+		return this.connection.rollbackTransaction();
 	}
 
 	Mono<Void> close() {
