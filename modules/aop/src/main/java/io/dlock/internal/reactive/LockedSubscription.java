@@ -294,7 +294,7 @@ public final class LockedSubscription<T> {
 		}
 		ReactiveTransactionLeases holder = (this.ownTransaction != null) ? this.ownTransaction : this.transaction;
 		Lease held = (holder != null) ? holder.leaseOf(lost.key()) : null;
-		Runnable attempt = () -> Objects.requireNonNullElse(this.methodCancellation, call).cancelIfSimple();
+		Runnable attempt = () -> Objects.requireNonNullElse(this.methodCancellation, call).cancelWhenIdle();
 		call.stop(reason);
 		if (held != null) {
 			LeaseTasks.whenReservationEnds(held, attempt);

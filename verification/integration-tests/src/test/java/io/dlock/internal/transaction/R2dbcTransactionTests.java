@@ -37,6 +37,7 @@ import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
+import reactor.util.context.ContextView;
 
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.reactive.TransactionSynchronization;
@@ -353,6 +354,42 @@ class R2dbcTransactionTests {
 			.withThrowableThat()
 			.withCauseInstanceOf(LockLostException.class);
 		assertThat(balance()).isOne();
+	}
+
+	@Test
+	void batchThatHandlesFailuresIsCancelledOnceItsTransactionHasFailed() {
+		for (UnaryOperator<Mono<Void>> lock : List.<UnaryOperator<Mono<Void>>>of(steps::locked,
+				first.reactiveBank::lockedOutsideTransaction)) {
+			CompletableFuture<Lease> lease = new CompletableFuture<>();
+			Hold remoteCall = new Hold("");
+			Mono<Void> item = steps.transaction(remoteCall.reach().then(steps.add()))
+				.onErrorResume((_) -> Mono.delay(Duration.ofSeconds(5)).then(steps.add()));
+			CompletableFuture<Void> call = lock
+				.apply(ReactiveLocks.fromCallable(() -> lease.complete(CurrentLock.lease())).then(item))
+				.toFuture();
+			remoteCall.reached().join();
+			Operator.expire(lease.join());
+			await().during(Duration.ofMillis(300)).until(() -> !call.isDone());
+			remoteCall.released().complete(null);
+			assertThat(call).failsWithin(Duration.ofSeconds(30));
+			assertThat(balance()).isZero();
+		}
+	}
+
+	@Test
+	void workThatIgnoresItsCancellationCannotBeginTransaction() {
+		CompletableFuture<Lease> lease = new CompletableFuture<>();
+		CompletableFuture<ContextView> context = new CompletableFuture<>();
+		CompletableFuture<Void> call = steps
+			.locked(Mono.deferContextual((own) -> Mono.just(context.complete(own))).then(steps.hang(lease)))
+			.toFuture();
+		Operator.expire(lease.join());
+		assertThat(call).failsWithin(Duration.ofSeconds(30));
+		assertThat(steps.transaction(steps.add()).contextWrite(context.join()).toFuture())
+			.failsWithin(Duration.ofSeconds(30))
+			.withThrowableThat()
+			.withRootCauseInstanceOf(LockLostException.class);
+		assertThat(balance()).isZero();
 	}
 
 	/** A coroutine does this in a {@code finally} block with {@code NonCancellable}. */

@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
+import reactor.core.publisher.SignalType;
 
 import org.springframework.aop.support.AopUtils;
 import org.springframework.core.InfrastructureProxy;
@@ -62,11 +63,13 @@ final class ObservedConnectionFactory extends DelegatingConnectionFactory implem
 			}
 			ReactiveCommitCheck check = new ReactiveCommitCheck();
 			CompletableFuture<R2dbcTransaction> connected = new CompletableFuture<>();
+			CompletableFuture<Void> cleanedUp = new CompletableFuture<>();
+			var _ = connected.thenCompose((transaction) -> transaction.cleanedUp).thenAccept(cleanedUp::complete);
 			Mono<? extends Connection> connection = Mono.defer(super::create);
 			WorkCancellation work = WorkCancellation.of(subscriber);
 			if (work != null) {
 				PinnedLeases.unwrap(subscriber.get(CallContext.class).allLeases()).forEach(check::add);
-				work.add(connected);
+				work.add(connected, cleanedUp);
 				connection = work.refuseIfStopped().then(connection);
 			}
 			this.binding.leasesOfCurrentThread().forEach(check::add);
@@ -82,6 +85,12 @@ final class ObservedConnectionFactory extends DelegatingConnectionFactory implem
 				check.end();
 			})
 				.doOnError((_) -> check.end())
+				// This follows Spring's response to a failure, which resumes the caller.
+				.doFinally((signal) -> {
+					if (signal != SignalType.ON_COMPLETE) {
+						cleanedUp.complete(null);
+					}
+				})
 				.map((transaction) -> observe(Connection.class, transaction.connection, transaction));
 		});
 	}

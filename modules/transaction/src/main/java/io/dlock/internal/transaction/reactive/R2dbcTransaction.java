@@ -247,7 +247,12 @@ final class R2dbcTransaction {
 	private Mono<Void> checkStatement(ContextView subscriber) {
 		if (this.definition != null || this.closed) {
 			WorkCancellation work = WorkCancellation.of(subscriber);
-			this.check.reject((work != null) ? work.stopReason() : null);
+			RuntimeException stopReason = (work != null) ? work.stopReason() : null;
+			if (stopReason != null) {
+				this.check.verify(); // The loss of the transaction's own lock is
+										// retryable.
+				this.check.reject(stopReason);
+			}
 			this.check.assertNotRejected();
 		}
 		return Mono.empty();

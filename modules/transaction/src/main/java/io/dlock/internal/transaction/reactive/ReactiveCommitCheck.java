@@ -54,8 +54,8 @@ final class ReactiveCommitCheck {
 		return List.copyOf(this.leasesByKey.values());
 	}
 
-	void reject(@Nullable RuntimeException reason) {
-		if (reason != null && this.rejection == null) {
+	void reject(RuntimeException reason) {
+		if (this.rejection == null) {
 			this.rejection = reason;
 		}
 	}

@@ -35,26 +35,27 @@ final class SuspensionGuard implements TransactionSynchronization, PriorityOrder
 	@Override
 	public Mono<Void> suspend() {
 		return Mono.deferContextual((subscriber) -> {
-			count(subscriber, 1);
+			count(subscriber, 1, false);
 			WorkCancellation work = subscriber.getOrDefault(WorkCancellation.class, null);
 			if (work == null || work.stopReason() == null) {
 				return Mono.empty();
 			}
-			count(subscriber, -1);
+			count(subscriber, -1, false);
 			return work.refuseIfStopped();
 		});
 	}
 
 	@Override
 	public Mono<Void> resume() {
-		return Mono.deferContextual((subscriber) -> Mono.fromRunnable(() -> count(subscriber, -1)));
+		return Mono.deferContextual((subscriber) -> Mono.fromRunnable(() -> count(subscriber, -1, true)));
 	}
 
-	private static void count(ContextView subscriber, int change) {
+	private static void count(ContextView subscriber, int change, boolean resuming) {
 		WorkCancellation work = subscriber.getOrDefault(WorkCancellation.class, null);
 		for (; work != null; work = work.outer) {
 			work.hasSuspended = true;
 			work.suspended.addAndGet(change);
+			work.cancelIfIdle(resuming);
 		}
 	}
 
