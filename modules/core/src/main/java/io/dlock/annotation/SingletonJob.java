@@ -181,7 +181,7 @@ public @interface SingletonJob {
 	 * outage of the store for at least half of the TTL, although a commit may wait for
 	 * the store. After a crash, no instance runs the job until the TTL has expired.
 	 * Instances with different values can run side by side. The value is ignored on a
-	 * reentrant call.
+	 * reentrant call, and does not apply to other locks that the job acquires.
 	 * @return the TTL, or an empty string for {@code dlock.ttl}
 	 */
 	String ttl() default "";
