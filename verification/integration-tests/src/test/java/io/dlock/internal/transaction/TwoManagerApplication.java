@@ -354,7 +354,8 @@ final class TwoManagerApplication implements AutoCloseable {
 
 		@Override
 		Mono<Void> hang(CompletableFuture<Lease> reached) {
-			return ReactiveLocks.fromCallable(() -> reached.complete(CurrentLock.lease())).then(Mono.never());
+			return ReactiveLocks.fromCallable(CurrentLock::lease)
+				.flatMap((lease) -> Mono.<Void>never().doOnSubscribe((_) -> reached.complete(lease)));
 		}
 
 		@Override

@@ -97,7 +97,10 @@ class OrdinaryLockComparisonTests {
 			}
 			System.out.println(environment + ": " + comparison.counts);
 			assertThat(faults).isEmpty();
-			assertThat(comparison.counts.get("equal on 2")).isGreaterThanOrEqualTo(PROGRAMS / divisor / 4);
+			// The subject of a router's row is the trace of each thread, rather than
+			// their contention.
+			String subject = routers.getFirst().isEmpty() ? "equal on 2" : "equal on 1";
+			assertThat(comparison.counts.get(subject)).isGreaterThanOrEqualTo(PROGRAMS / divisor / 4);
 		}
 	}
 

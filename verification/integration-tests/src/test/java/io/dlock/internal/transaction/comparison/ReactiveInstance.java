@@ -87,7 +87,14 @@ final class ReactiveInstance extends Instance {
 
 	@Override
 	void update(Manager database, String sql) {
-		execute(database, DatabaseClient.create(pool(database)).sql(sql).then());
+		DatabaseClient client = DatabaseClient.create(pool(database));
+		// PostgreSQL's driver learns of an aborted transaction just after it has
+		// signalled the error, and then skips savepoints. A further request ends that
+		// race.
+		execute(database,
+				client.sql(sql)
+					.then()
+					.onErrorResume((ex) -> client.sql("SELECT 1").then().onErrorComplete().then(Mono.error(ex))));
 	}
 
 	@Override
