@@ -141,7 +141,7 @@ public final class RedisErrorTranslator {
 		String advice = reachedBefore ? ""
 				: ". If that server is running, they must announce an address that this instance can reach"
 						+ " within dlock.connect-timeout. Check 'sentinel monitor' and 'sentinel announce-hostnames' on the"
-						+ " sentinels, and replica-announce-ip and replica-announce-port on the Redis servers";
+						+ " sentinels, and replica-announce-ip and replica-announce-port on the Redis servers. If they use TLS, so must the sentinels and dlock";
 		return connectionFailure(
 				RedisErrors.describe(failure) + ": the sentinels supplied the address " + address + advice, failure);
 	}
