@@ -31,9 +31,8 @@ import static org.awaitility.Awaitility.await;
 /**
  * Tests the counts and the switch of the demo after a bulk insert of invoices.
  */
-@SpringBootTest(
-		classes = { EmptyApplication.class, DemoController.class, DlockSwitch.class, PausingInvoicePrinter.class,
-				AccountService.class, IndexedInvoiceRepository.class, LockEventRecorder.class },
+@SpringBootTest(classes = { EmptyApplication.class, DemoController.class, Faults.class, DlockSwitch.class,
+		PausingInvoicePrinter.class, AccountService.class, IndexedInvoiceRepository.class, LockEventRecorder.class },
 		properties = { "dlock.store=memory", "spring.datasource.url=jdbc:h2:mem:backlog;LOCK_TIMEOUT=60000" })
 @Tag("slow")
 @Tag("starters")

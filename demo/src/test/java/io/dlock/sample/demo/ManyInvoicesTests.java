@@ -26,9 +26,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 @Tag("slow")
 @Tag("starters")
 @SpringBootTest(
-		classes = { EmptyApplication.class, DemoController.class, DlockSwitch.class, PausingInvoicePrinter.class,
-				AccountService.class, InvoiceRepository.class, IndexedInvoiceRepository.class,
-				LockEventRecorder.class },
+		classes = { EmptyApplication.class, DemoController.class, Faults.class, DlockSwitch.class,
+				PausingInvoicePrinter.class, AccountService.class, InvoiceRepository.class,
+				IndexedInvoiceRepository.class, LockEventRecorder.class },
 		properties = { "dlock.store=memory",
 				"spring.datasource.url=jdbc:h2:mem:many;QUERY_TIMEOUT=30000;OPTIMIZE_REUSE_RESULTS=0" })
 class ManyInvoicesTests {
