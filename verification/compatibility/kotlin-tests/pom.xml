@@ -18,8 +18,8 @@
 		<maven.install.skip>true</maven.install.skip>
 		<maven.deploy.skip>true</maven.deploy.skip>
 
-		<!-- The compiler. Spring Boot manages the version of the libraries. -->
-		<kotlin.version>2.5.0</kotlin.version>
+		<!-- The latest compiler for which kotlin-maven-allopen is available. Spring Boot manages the version of the libraries. -->
+		<kotlin.version>2.4.21</kotlin.version>
 		<!-- A daemon would outlive the build. -->
 		<kotlin.compiler.daemon>false</kotlin.compiler.daemon>
 	</properties>
