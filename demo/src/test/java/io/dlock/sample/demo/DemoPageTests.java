@@ -93,9 +93,9 @@ class DemoPageTests {
 		try {
 			await().until(() -> !pause.isEnabled());
 			assertThat(browser.switchTo().activeElement().getText()).startsWith("Instance 2");
+			assertThat(text("#message")).startsWith("Instance 2 is charging");
 			open();
-			await()
-				.until(() -> text("thead").contains("Pausing") && text("#message").contains("Instance 2 is charging"));
+			await().until(() -> text("thead").contains("Pausing"));
 			assertThat(browser.findElement(By.cssSelector("[aria-label='Kill Instance 2']")).isEnabled()).isFalse();
 		}
 		finally {
