@@ -14,6 +14,7 @@ import io.dlock.event.LockAcquiredEvent;
 import io.dlock.event.LockLostEvent;
 import io.dlock.internal.store.LockStore;
 import io.dlock.testing.ThreadPerTask;
+import io.dlock.testing.Timing;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -213,6 +214,33 @@ class HandoverAndLossTests {
 			await().until(() -> received.size() == 3);
 			assertThat(received).containsExactly("LockLostEvent", "LockAcquiredEvent", "LockLostEvent redelivered");
 			assertThat(holder).succeedsWithin(Duration.ofSeconds(10));
+		}
+	}
+
+	/**
+	 * The start listener may have started the work after the stop listener has ended it.
+	 */
+	@Test
+	void endOfTermIsRedeliveredIfStartListenerReturnsDuringStopListener() {
+		CompletableFuture<Void> starting = new CompletableFuture<>();
+		CompletableFuture<Void> stopping = new CompletableFuture<>();
+		CompletableFuture<Void> redelivered = new CompletableFuture<>();
+		try (RunningRegistry locks = new RunningRegistry((event) -> {
+			if (event instanceof LockAcquiredEvent) {
+				starting.complete(null);
+				stopping.join();
+			}
+			else if (event instanceof LockLostEvent lost && lost.isRedelivered()) {
+				redelivered.complete(null);
+			}
+			else if (event instanceof LockLostEvent && stopping.complete(null)) {
+				Timing.sleep(Duration.ofMillis(200));
+			}
+		})) {
+			locks.registry().joinElection("a");
+			starting.join();
+			assertThat(Operator.revoke(locks.registry(), "a")).isPresent();
+			assertThat(redelivered).succeedsWithin(Duration.ofSeconds(30));
 		}
 	}
 

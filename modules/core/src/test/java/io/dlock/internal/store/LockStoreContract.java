@@ -569,6 +569,16 @@ public abstract class LockStoreContract {
 	}
 
 	@Test
+	void retentionCountsFromRelease() {
+		this.one.acquire(KEY, 1, LONG_TTL);
+		this.store.passTime(Duration.ofMillis(300));
+		long releasedAt = System.nanoTime();
+		this.one.releaseWithRetention(KEY, 1, LONG_TTL);
+		Duration remaining = this.two.holder(KEY).orElseThrow().remaining();
+		assertThat(remaining.plusNanos(System.nanoTime() - releasedAt)).isGreaterThan(LONG_TTL.minusMillis(100));
+	}
+
+	@Test
 	void releaseWithRetentionNotifiesWaiters() {
 		this.one.acquire(KEY, 1, LONG_TTL);
 		this.two.queue(KEY, 1, LONG_TTL);

@@ -81,6 +81,14 @@ class ScriptTests extends RedisTestSupport {
 	}
 
 	@Test
+	void renewalProlongsFence() {
+		AcquireResult.Granted granted = this.one.acquire(KEY, 1, LONG_TTL);
+		this.server.cli("PEXPIRE", FENCE, "100000");
+		this.one.renew(this.one.renewal(KEY, 1, granted, LONG_TTL));
+		assertThat(cliLong("PTTL", FENCE)).isGreaterThan(1_100_000);
+	}
+
+	@Test
 	void queueLastsAsLongAsItsEntries() {
 		this.one.acquire(KEY, 1, SHORT_TTL);
 		this.two.queue(KEY, 1, LONG_TTL);
