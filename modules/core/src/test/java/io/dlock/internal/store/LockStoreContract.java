@@ -14,6 +14,7 @@ import io.dlock.internal.store.LockStore.AcquireRequest;
 import io.dlock.internal.store.LockStore.LockListing;
 import io.dlock.internal.store.LockStore.LockStatus;
 import io.dlock.internal.store.LockStore.RenewRequest;
+import io.dlock.testing.Timing;
 import io.dlock.testing.UnusualKeys;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -571,7 +572,8 @@ public abstract class LockStoreContract {
 	@Test
 	void retentionCountsFromRelease() {
 		this.one.acquire(KEY, 1, LONG_TTL);
-		this.store.passTime(Duration.ofMillis(300));
+		// Real time, because a store may have cached the time of the grant.
+		Timing.sleep(Duration.ofMillis(300));
 		long releasedAt = System.nanoTime();
 		this.one.releaseWithRetention(KEY, 1, LONG_TTL);
 		Duration remaining = this.two.holder(KEY).orElseThrow().remaining();
