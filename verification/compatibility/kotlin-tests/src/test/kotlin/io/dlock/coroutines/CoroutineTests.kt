@@ -184,7 +184,18 @@ class CoroutineTests @Autowired constructor(
         resetCounter()
         val finished = CompletableDeferred<Unit>()
         val failure = failureOf {
-            service.inTransaction { service.locked("a") { increment(); revoke("a"); increment(); finished.complete(Unit) } }
+            service.inTransaction {
+                service.locked("a") {
+                    increment()
+                    revoke("a")
+                    try {
+                        increment()
+                    } catch (_: StaleLockException) {
+                        // Once dlock has stopped the work, it gets errors instead of a cancellation.
+                    }
+                    finished.complete(Unit)
+                }
+            }
         }
         assertThat(failure).isInstanceOf(StaleLockException::class.java)
         assertThat(finished.isCompleted).isTrue()
