@@ -211,10 +211,6 @@ final class LeaseState implements TransactionLeaseView {
 		return this.threadLeases.protectTransactions(registration);
 	}
 
-	void countLoss() {
-		this.threadLeases.onLeaseLost();
-	}
-
 	@Override
 	public String key() {
 		return this.definition.key();
@@ -579,6 +575,7 @@ final class LeaseState implements TransactionLeaseView {
 		HeapRecovery.Step publication = this.events.recovery().prepare((last) -> publishLost(lost));
 		markEnded(lost);
 		publication.markDue();
+		this.threadLeases.onLeaseLost();
 		return publication;
 	}
 
