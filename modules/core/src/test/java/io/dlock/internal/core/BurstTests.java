@@ -75,7 +75,7 @@ class BurstTests {
 	@Test
 	void queriesAreLimited() {
 		List<CompletableFuture<String>> responses = new ArrayList<>();
-		burst((key) -> this.fixture.registry.session(key).sendWithRetry(key, (store) -> {
+		burst((key) -> this.fixture.registry.session(key).sendWithRetry(key, CommandQueue.Kind.QUERY, (store) -> {
 			responses.add(new CompletableFuture<>());
 			return responses.get(responses.size() - 1);
 		}));

@@ -260,7 +260,7 @@ class OutageTests {
 		this.fixture.store.available = false;
 		this.outageTracker.disconnected(new IllegalStateException("connection lost"));
 		this.fixture.time.advance(RegistryFixture.TTL.plusSeconds(1));
-		assertThat(session.sendWithRetry("a",
+		assertThat(session.sendWithRetry("a", CommandQueue.Kind.QUERY,
 				(store) -> CompletableFuture.failedFuture(new IllegalStateException("connection lost"))))
 			.isCompletedExceptionally();
 	}
