@@ -339,8 +339,11 @@ class BurstTests {
 	/** The timer thread may still be running a retry when the registry stops. */
 	@Test
 	void commandThatIsQueuedAfterCloseGetsItsTurnWithoutTimer() {
-		CommandQueue commands = new CommandQueue(new StoreClient(this.fixture.store, "me"),
-				this.fixture.registry.session("a").timeouts(), this.time);
+		RegistrySession session = this.fixture.registry.session("a");
+		StoreClient client = new StoreClient(this.fixture.store, "me");
+		CommandTimeouts timeouts = new CommandTimeouts(client, RegistryFixture.SETTINGS, this.time,
+				session.initialConnect(), session.outageTracker());
+		CommandQueue commands = new CommandQueue(client, timeouts, this.time);
 		commands.close();
 		List<CommandQueue.Turn> turns = new ArrayList<>();
 		commands.submitRetry("a", CommandQueue.Kind.RELEASE, turns::add);
