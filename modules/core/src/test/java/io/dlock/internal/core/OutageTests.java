@@ -3,6 +3,7 @@ package io.dlock.internal.core;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
@@ -59,7 +60,7 @@ class OutageTests {
 		StubLockStore store = new StubLockStore();
 		DefaultLockRegistry registry = new DefaultLockRegistry(store,
 				new RegistrySettings("app", Duration.ofSeconds(30), Duration.ofHours(1)), List.of(), () -> time,
-				SameThreadExecutor::new);
+				SameThreadExecutor::new, new Random());
 		registry.start();
 		store.available = false;
 		store.status = CompletableFuture.failedFuture(store.probeFailure);
@@ -81,7 +82,7 @@ class OutageTests {
 		ManualTimer time = new ManualTimer();
 		StubLockStore store = new StubLockStore();
 		DefaultLockRegistry starting = new DefaultLockRegistry(store, RegistryFixture.SETTINGS, List.of(), () -> time,
-				SameThreadExecutor::new);
+				SameThreadExecutor::new, new Random());
 		starting.start();
 		CompletableFuture<Optional<Lease>> waiter = starting.obtain("a").tryAcquireAsync();
 		time.advance(Duration.ofSeconds(connectFails ? 1 : 31));

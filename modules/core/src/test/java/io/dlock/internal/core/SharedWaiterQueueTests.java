@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
@@ -93,7 +94,7 @@ class SharedWaiterQueueTests {
 		InMemoryLockStore store = new InMemoryLockStore(time::nanoTime);
 		List<DefaultLockRegistry> instances = Stream
 			.generate(() -> new DefaultLockRegistry(store.forAnotherInstance(), RegistryFixture.SETTINGS, List.of(),
-					() -> time, SameThreadExecutor::new))
+					() -> time, SameThreadExecutor::new, new Random()))
 			.limit(3)
 			.toList();
 		instances.forEach(DefaultLockRegistry::start);
