@@ -11,14 +11,13 @@ import java.util.stream.Stream;
 
 import io.dlock.annotation.SingletonJob;
 import io.dlock.annotation.WithLock;
+import io.dlock.internal.aop.BeanIntrospector;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.ResolvableType;
-import org.springframework.core.annotation.MergedAnnotations;
-import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
@@ -44,7 +43,7 @@ public final class ApplicationBeans {
 	/** Returns the methods that have one of the annotations, as {@code Class.method}. */
 	public List<String> methodsAnnotatedWith(String... annotationNames) {
 		return types()
-			.flatMap((type) -> methods(type).filter((method) -> isAnnotated(method, annotationNames))
+			.flatMap((type) -> methods(type).filter((method) -> BeanIntrospector.isAnnotated(method, annotationNames))
 				.map((method) -> type.getSimpleName() + "." + method.getName()))
 			.distinct()
 			.sorted()
@@ -54,19 +53,15 @@ public final class ApplicationBeans {
 	/** Returns the scheduled {@link WithLock} methods that ShedLock does not protect. */
 	public Stream<Method> scheduledMethodsWithLock() {
 		return types().flatMap(ApplicationBeans::methods)
-			.filter((method) -> isAnnotated(method, WithLock.class.getName())
-					&& isAnnotated(method, Scheduled.class.getName()) && !isAnnotated(method, SCHEDULER_LOCK));
+			.filter((method) -> BeanIntrospector.isAnnotated(method, WithLock.class.getName())
+					&& BeanIntrospector.isAnnotated(method, Scheduled.class.getName())
+					&& !BeanIntrospector.isAnnotated(method, SCHEDULER_LOCK));
 	}
 
 	/** Returns whether a type has a method with one of the annotations. */
 	static boolean hasMethodAnnotatedWith(Class<?> type, String... annotationNames) {
 		return !isFrameworkClass(type.getName())
-				&& methods(type).anyMatch((method) -> isAnnotated(method, annotationNames));
-	}
-
-	private static boolean isAnnotated(Method method, String... annotationNames) {
-		MergedAnnotations annotations = MergedAnnotations.from(method, SearchStrategy.TYPE_HIERARCHY);
-		return Stream.of(annotationNames).anyMatch(annotations::isPresent);
+				&& methods(type).anyMatch((method) -> BeanIntrospector.isAnnotated(method, annotationNames));
 	}
 
 	/**

@@ -1,13 +1,17 @@
 package io.dlock.internal.aop;
 
+import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 import org.springframework.aop.support.AopUtils;
 import org.springframework.core.BridgeMethodResolver;
 import org.springframework.core.MethodIntrospector;
+import org.springframework.core.annotation.MergedAnnotations;
+import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils.MethodFilter;
 
@@ -56,6 +60,15 @@ public final class BeanIntrospector {
 	 */
 	public static Method findImplementation(Method declared, Class<?> type) {
 		return BridgeMethodResolver.findBridgedMethod(ClassUtils.getMostSpecificMethod(declared, type));
+	}
+
+	/**
+	 * Returns whether a method or type declares or inherits one of the annotations, which
+	 * are matched by name so that they need not be on the class path.
+	 */
+	public static boolean isAnnotated(AnnotatedElement element, String... annotationNames) {
+		MergedAnnotations annotations = MergedAnnotations.from(element, SearchStrategy.TYPE_HIERARCHY);
+		return Stream.of(annotationNames).anyMatch(annotations::isPresent);
 	}
 
 }
