@@ -1,5 +1,6 @@
 package io.dlock.stacks;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -30,6 +31,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 @ExtendWith(StackLauncher.Resolver.class)
 class StackTests {
 
+	private static final List<Stack> STACKS = select();
+
 	private final Stack stack;
 
 	private final Database database;
@@ -49,23 +52,35 @@ class StackTests {
 	}
 
 	static Stream<Arguments> stacks() {
-		return selected().stream()
+		return STACKS.stream()
 			.flatMap((stack) -> stack.databases().stream().map((database) -> Arguments.of(stack, database)));
 	}
 
-	/** With {@code -Dfenced-only}, omits the stacks on which dlock only warns. */
-	private static List<Stack> selected() {
-		return StackLauncher.select(Stacks.ALL)
-			.stream()
-			.filter((stack) -> !Boolean.getBoolean("fenced-only") || stack.databases()
+	/**
+	 * With {@code -Dfenced-once}, omits the stacks on which dlock only warns, and runs
+	 * the others on alternating databases.
+	 */
+	private static List<Stack> select() {
+		List<Stack> all = StackLauncher.select(Stacks.ALL);
+		if (!Boolean.getBoolean("fenced-once")) {
+			return all;
+		}
+		List<Stack> selected = new ArrayList<>();
+		for (Stack stack : all) {
+			List<Database> fenced = stack.databases()
 				.stream()
-				.anyMatch((database) -> ProtectionTable.cell(stack, database, "Delayed commit").equals("fenced")))
-			.toList();
+				.filter((database) -> ProtectionTable.cell(stack, database, "Delayed commit").equals("fenced"))
+				.toList();
+			if (!fenced.isEmpty()) {
+				selected.add(stack.only(fenced.get(selected.size() % fenced.size())));
+			}
+		}
+		return selected;
 	}
 
 	@BeforeAll
 	static void submitStacks(StackLauncher launcher) {
-		selected().forEach((stack) -> launcher.submit(stack, List.of(Scenario.values()), true));
+		STACKS.forEach((stack) -> launcher.submit(stack, List.of(Scenario.values()), true));
 	}
 
 	@BeforeEach
