@@ -4,12 +4,13 @@ import java.util.concurrent.CountDownLatch;
 
 import io.dlock.annotation.SingletonJob;
 
-import org.springframework.boot.SpringBootVersion;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.security.crypto.password.NoOpPasswordEncoder;
+import org.springframework.security.crypto.password.PasswordEncoder;
 
 /**
  * Application with jobs for the tests of the endpoint and the dashboard. It uses Spring
@@ -26,13 +27,16 @@ class EndpointTestApplication {
 	/** Jackson settings of an application, which must not affect the endpoint. */
 	static String[] jacksonProperties() {
 		return new String[] { "spring.jackson.property-naming-strategy=SNAKE_CASE",
-				"spring.jackson.default-property-inclusion=non_empty", timestampProperty("write-dates-as-timestamps"),
-				timestampProperty("write-durations-as-timestamps") };
+				"spring.jackson.default-property-inclusion=non_empty",
+				"spring.jackson.datatype.datetime.write-dates-as-timestamps=true",
+				"spring.jackson.datatype.datetime.write-durations-as-timestamps=true" };
 	}
 
-	private static String timestampProperty(String feature) {
-		boolean jackson3 = !SpringBootVersion.getVersion().startsWith("3.");
-		return "spring.jackson." + (jackson3 ? "datatype.datetime." : "serialization.") + feature + "=true";
+	/** The default would spend a tenth of a second on bcrypt in each request. */
+	@Bean
+	@SuppressWarnings("deprecation") // Deprecated only as a warning against real use.
+	static PasswordEncoder passwordEncoder() {
+		return NoOpPasswordEncoder.getInstance();
 	}
 
 	@Bean
