@@ -10,6 +10,7 @@ import io.dlock.Lease;
 import io.dlock.LockRegistry;
 import io.dlock.annotation.WithLock;
 import io.dlock.context.CurrentLock;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.beans.CachedIntrospectionResults;
@@ -34,6 +35,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
  * Tests that a closed context can be collected, as DevTools requires, although the thread
  * that has used it lives on.
  */
+@Tag("slow")
 class ClosedContextTests {
 
 	@Test

@@ -3,6 +3,7 @@ package io.dlock.autoconfigure;
 import java.io.IOException;
 
 import io.dlock.LockRegistry;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -23,6 +24,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 /**
  * Tests for {@link ComponentScanDetector}.
  */
+@Tag("slow")
 class ComponentScanDetectorTests {
 
 	private final ApplicationContextRunner runner = new ApplicationContextRunner()

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 import com.jayway.jsonpath.JsonPath;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -22,6 +23,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 /**
  * Tests for lists in a notation that Spring Boot does not split.
  */
+@Tag("slow")
 class ListNotationTests {
 
 	private static final List<String> UNSPLIT = List.of("=[a:1]", "=[a:1, b:2]", "=[]", "=[\"a:1\",\"b:2\"]",

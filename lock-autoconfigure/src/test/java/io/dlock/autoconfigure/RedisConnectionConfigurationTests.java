@@ -24,6 +24,7 @@ import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.NettyCustomizer;
 import io.lettuce.core.resource.SocketAddressResolver;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -70,6 +71,7 @@ import static org.mockito.Mockito.mock;
  * Tests for {@link RedisConnectionConfiguration} and {@link RedisStoreConfiguration}.
  * They do not require a running Redis.
  */
+@Tag("slow")
 @ExtendWith(OutputCaptureExtension.class)
 class RedisConnectionConfigurationTests {
 

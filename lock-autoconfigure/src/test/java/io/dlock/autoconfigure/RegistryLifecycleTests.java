@@ -44,6 +44,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests for {@link RegistryLifecycle} in complete applications, using the in-memory
  * store.
  */
+@Tag("slow")
 @Tag("oldest")
 class RegistryLifecycleTests {
 
@@ -102,7 +103,6 @@ class RegistryLifecycleTests {
 
 	@ParameterizedTest
 	@EnumSource
-	@Tag("slow")
 	void shutdownTimeoutInvalidatesLeaseButKeepsLock(Work work) {
 		TestApplication application = run(ContendingRunner.class, "spring.lifecycle.timeout-per-shutdown-phase=100ms",
 				"dlock.command-timeout=100ms");

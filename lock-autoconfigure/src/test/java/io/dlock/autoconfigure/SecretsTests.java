@@ -47,6 +47,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 /**
  * Tests that no log message, event, exception or description contains a password.
  */
+@Tag("slow")
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("oldest")
 class SecretsTests {
@@ -88,7 +89,6 @@ class SecretsTests {
 
 	/** Redis echoes the arguments of an unknown command. */
 	@Test
-	@Tag("slow")
 	void passwordEchoedByRedisIsNotExposed(CapturedOutput output) {
 		// Lettuce's debug log quotes the response, which dlock cannot prevent.
 		LoggingSystem.get(getClass().getClassLoader()).setLogLevel("io.lettuce", LogLevel.INFO);

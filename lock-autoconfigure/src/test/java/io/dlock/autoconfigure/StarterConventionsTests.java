@@ -20,6 +20,7 @@ import io.dlock.internal.worker.WorkerSupervisor;
 import io.dlock.testing.application.TestApplication;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -56,6 +57,7 @@ import static org.mockito.Mockito.mock;
  * Tests that configuration mistakes are reported and that dlock stays out of the way
  * where it is not needed.
  */
+@Tag("slow")
 @ExtendWith(OutputCaptureExtension.class)
 class StarterConventionsTests {
 

@@ -16,6 +16,7 @@ import io.dlock.testing.PortAllocator;
 import io.dlock.testing.RedisServer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.amqp.rabbit.annotation.EnableRabbit;
@@ -51,6 +52,7 @@ import static org.awaitility.Awaitility.await;
 /**
  * Tests the documented way to run a listener container on the leader, with two instances.
  */
+@Tag("slow")
 class ListenerContainerRecipeTests {
 
 	@AutoClose

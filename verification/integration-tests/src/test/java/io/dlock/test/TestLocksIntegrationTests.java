@@ -8,6 +8,7 @@ import io.dlock.LockRegistry;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.testing.ThreadPerTask;
 import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.beans.factory.annotation.Autowired;
@@ -28,6 +29,7 @@ import static org.awaitility.Awaitility.await;
  */
 @SpringBootTest(
 		properties = { "dlock.store=memory", "dlock.leader-election.keys=leader", "spring.autoconfigure.exclude=" })
+@Tag("slow")
 class TestLocksIntegrationTests {
 
 	@Autowired

@@ -10,6 +10,7 @@ import javax.management.ObjectName;
 
 import io.dlock.internal.testsupport.InMemoryLocks;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.boot.WebApplicationType;
@@ -22,6 +23,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 /**
  * Tests for the {@link DlockEndpoint} over JMX.
  */
+@Tag("slow")
 class DlockEndpointJmxTests {
 
 	private final MBeanServer server = ManagementFactory.getPlatformMBeanServer();

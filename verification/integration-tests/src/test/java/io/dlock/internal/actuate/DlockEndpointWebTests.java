@@ -48,6 +48,7 @@ import static org.awaitility.Awaitility.await;
  * Tests for the {@link DlockEndpoint} over HTTP, in applications with Spring Security and
  * custom Jackson settings.
  */
+@Tag("slow")
 @Tag("oldest")
 class DlockEndpointWebTests {
 
@@ -61,7 +62,6 @@ class DlockEndpointWebTests {
 	}
 
 	@Nested
-	@Tag("slow")
 	class Reactive extends Unrestricted {
 
 		Reactive() {
@@ -71,7 +71,6 @@ class DlockEndpointWebTests {
 	}
 
 	@Nested
-	@Tag("slow")
 	class DefaultAccess extends WebApplication {
 
 		DefaultAccess() {
@@ -240,7 +239,6 @@ class DlockEndpointWebTests {
 		}
 
 		@Test
-		@Tag("slow")
 		void operationsWhenStoreIsUnavailableReportOutage() throws Exception {
 			this.testLocks.setAvailable(false);
 			assertError(send("GET", "/locks"), 503, "simulated an outage");

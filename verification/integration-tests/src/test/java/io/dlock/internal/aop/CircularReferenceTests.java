@@ -13,6 +13,7 @@ import io.dlock.annotation.WithPermit;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.context.CurrentLock;
 import jakarta.annotation.PostConstruct;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -49,6 +50,7 @@ import static org.awaitility.Awaitility.await;
  * Tests for annotated beans that depend on each other or on themselves. The cycles must
  * exist at startup, when Spring ignores its own exception about an unproxied reference.
  */
+@Tag("slow")
 class CircularReferenceTests {
 
 	private final Journal journal = new Journal();

@@ -35,6 +35,7 @@ import static org.awaitility.Awaitility.await;
  * with {@code -Ddatabase}, in a database. {@link ClaimShutdownTests} covers the other
  * schedulers and job types.
  */
+@Tag("slow")
 @Tag("database")
 class ClaimDuringDeploymentTests {
 

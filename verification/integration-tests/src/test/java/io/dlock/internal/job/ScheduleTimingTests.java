@@ -23,6 +23,7 @@ import io.dlock.internal.store.LockStore;
 import io.dlock.internal.store.memory.InMemoryLockStore;
 import io.dlock.testing.Timing;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -54,6 +55,7 @@ import static org.mockito.Mockito.mock;
  * job runs: Spring's scheduler fires its task, and the job's history then determines
  * whether it is due. The tests control both clocks, and fire the tasks themselves.
  */
+@Tag("slow")
 class ScheduleTimingTests {
 
 	/** Midnight UTC, when the application starts. All times in the tables are UTC. */

@@ -22,6 +22,7 @@ import org.hibernate.engine.jdbc.connections.spi.AbstractDataSourceBasedMultiTen
 import org.hibernate.jpa.HibernatePersistenceProvider;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -62,6 +63,7 @@ import static org.mockito.Mockito.spy;
  * Tests for the warning about unfenced commits, and for the remedies in
  * {@code docs/operations/troubleshooting.md}.
  */
+@Tag("slow")
 @EnabledIf(value = "io.dlock.testing.RedisServer#isAvailable", disabledReason = RedisServer.NOT_AVAILABLE)
 @ExtendWith(OutputCaptureExtension.class)
 class UnfencedCommitWarningTests {

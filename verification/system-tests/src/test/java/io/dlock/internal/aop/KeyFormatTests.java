@@ -23,6 +23,7 @@ import io.dlock.internal.core.DefaultInstanceId;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.application.TestApplication;
 import io.dlock.testing.application.TestApplications;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -38,6 +39,7 @@ import static org.awaitility.Awaitility.await;
  * <strong>Do not change the expectations:</strong> a version with other keys would
  * neither exclude this one nor find its jobs.
  */
+@Tag("slow")
 class KeyFormatTests {
 
 	@RegisterExtension

@@ -14,6 +14,7 @@ import io.dlock.internal.store.RecordingListener;
 import io.dlock.testing.SchemaScripts;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -31,6 +32,7 @@ import static org.mockito.Mockito.spy;
 /**
  * Tests for scans of a large lock table. H2 reports how many rows each query examines.
  */
+@Tag("slow")
 class TableScanTests {
 
 	private static final int ROWS = 6000;

@@ -18,6 +18,7 @@ import io.dlock.test.TestLocks;
 import io.dlock.testing.RedisServer;
 import io.dlock.testing.ThreadPerTask;
 import io.dlock.testing.application.TestScheduling;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -41,6 +42,7 @@ import static org.awaitility.Awaitility.await;
 /**
  * Tests the warning about a store whose clock differs from that of the instance.
  */
+@Tag("slow")
 @ExtendWith(OutputCaptureExtension.class)
 class ClockSkewTests {
 

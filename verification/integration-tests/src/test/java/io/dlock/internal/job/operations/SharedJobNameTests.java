@@ -3,6 +3,7 @@ package io.dlock.internal.job.operations;
 import io.dlock.annotation.SingletonJob;
 import io.dlock.autoconfigure.DlockAutoConfiguration;
 import io.dlock.testing.RedisServer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -21,6 +22,7 @@ import static org.awaitility.Awaitility.await;
 /**
  * Tests the warning about a job name that two applications use in one store.
  */
+@Tag("slow")
 @ExtendWith(OutputCaptureExtension.class)
 class SharedJobNameTests {
 

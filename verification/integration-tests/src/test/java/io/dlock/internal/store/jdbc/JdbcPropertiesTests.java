@@ -50,6 +50,7 @@ import static org.mockito.Mockito.verify;
  * Tests for the effect of {@code dlock.jdbc.*} and {@code dlock.fence.table} on the
  * database.
  */
+@Tag("slow")
 class JdbcPropertiesTests {
 
 	private final List<Database> databases = new CopyOnWriteArrayList<>();
@@ -153,7 +154,6 @@ class JdbcPropertiesTests {
 
 	/** By default, a command fails after four seconds. */
 	@Test
-	@Tag("slow")
 	void commandOutlastsDefaultTimeout() {
 		application(this.database, "jdbc", "dlock.command-timeout=1h").run((context) -> {
 			connect(context);
