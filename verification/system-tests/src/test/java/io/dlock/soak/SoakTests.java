@@ -42,6 +42,7 @@ import static org.awaitility.Awaitility.await;
 @Timeout(value = 1, unit = TimeUnit.DAYS)
 @Tag("slow")
 @Tag("weekly")
+@Tag("isolated")
 class SoakTests {
 
 	private static final Duration DURATION = Duration.parse(System.getProperty("soak", "PT10S"));
@@ -142,7 +143,6 @@ class SoakTests {
 
 	/** Uses PostgreSQL, or MariaDB with {@code -Ddatabase=mariadb}. */
 	@Test
-	@Tag("isolated")
 	void invariantsHoldWithDurableDatabase() throws Exception {
 		this.applications.setLimits(Limits.strict(RandomFaults.TTL, RandomFaults.SLACK));
 		DatabaseServer database = this.applications.closeAfterTest(DatabaseServer.start());
@@ -158,7 +158,6 @@ class SoakTests {
 
 	/** Simulates a failover to an asynchronous replica. */
 	@Test
-	@Tag("isolated")
 	void lossesAreDetectedWhenDatabaseLosesCommits() throws Exception {
 		this.applications.setLimits(LOSING_WRITES);
 		DatabaseServer database = this.applications.closeAfterTest(DatabaseServer.start());
