@@ -167,10 +167,13 @@ function addInstance(port, index) {
 		lockEvents: addEventList('#lock-events', LOCK_EVENT_ROWS),
 		state: 'unknown',
 		since: Date.now(),
-		respondedAt: 0,
+		// The instance that serves the page has just sent the settings.
+		respondedAt: port === Number(location.port) ? Date.now() : 0,
 		clickedAt: 0,
 		// The kind and the start of a kill or pause that is under way.
 		fault: null,
+		// A pause is still under way for a moment after the instance has resumed.
+		hasPaused: false,
 	};
 	instances.push(instance);
 	renderInstance(instance);
@@ -276,7 +279,8 @@ function setState(instance, state, since) {
 
 function renderInstance(instance) {
 	const elapsed = toSeconds(Date.now() - (instance.fault ?? instance).since);
-	const [label, detail] = isPausing(instance) && !['paused', 'killed'].includes(instance.state) ? ['Pausing…', ''] : {
+	instance.hasPaused = isPausing(instance) && (instance.hasPaused || instance.state === 'paused');
+	const [label, detail] = isPausing(instance) && isOnline(instance) && !instance.hasPaused ? ['Pausing…', ''] : {
 		unknown: ['Connecting', '…'],
 		leader: ['Leader', ': importing orders'],
 		follower: ['Follower', ''],
@@ -365,6 +369,7 @@ function renderSummary({ store, dlockEnabled, duplicatesWithDlock, duplicatesWit
 	if (find('#switch').ariaChecked !== String(dlockEnabled)) {
 		resetMessage('#switch-message');
 	}
+	find('#switch').hidden = false;
 	find('#switch').setAttribute('aria-checked', dlockEnabled);
 	find('#switch span').textContent = dlockEnabled ? 'dlock enabled' : 'dlock disabled';
 	find('#code').className = dlockEnabled ? '' : 'off';
@@ -479,6 +484,10 @@ function renderRedis({ servers, ready }) {
 		card.className = role.toLowerCase();
 		card.lastChild.textContent = ROLES[role];
 	});
+	if (!failover && !settled.master && !currentMaster()) {
+		// The page was opened during a failover, so it does not know the earlier term.
+		settled = { master: find('#servers :is(.down, .switching) strong')?.textContent, term: null };
+	}
 	if (!failover && settled.master && settled.master !== currentMaster()) {
 		failover = { from: settled.master, term: settled.term, requestedAt: Date.now(), elsewhere: true };
 		showRedisMessage(`${failover.from} is being replaced…`);
@@ -517,6 +526,9 @@ function describeLeadership() {
 	const term = currentTerm();
 	if (!term) {
 		return 'No instance is the leader yet.';
+	}
+	if (failover.term === null) {
+		return `${leader.name} is the leader.`;
 	}
 	return term === failover.term ? `${leader.name} remained the leader.` : `${leader.name} won a new election.`;
 }

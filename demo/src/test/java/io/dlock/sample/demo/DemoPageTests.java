@@ -113,8 +113,35 @@ class DemoPageTests {
 		browser.executeCdpCommand("Page.removeScriptToEvaluateOnNewDocument", script);
 		await().until(() -> text("#message").contains("Retrying"));
 		assertThat(text("#duplicates-with b")).isEqualTo("?");
+		assertThat(text("header")).doesNotContain("dlock enabled", "sent once");
 		browser.executeScript("down = false");
 		await().until(() -> text("thead").contains("Leader") && !text("#message").contains("Retrying"));
+		assertThat(text("header")).contains("dlock enabled", "sent once");
+	}
+
+	@Test
+	void pageThatOpensDuringFailoverReportsIt() {
+		browser.executeScript("""
+				window.showRoles = (...roles) => renderRedis({ ready: true, servers: roles.map((role) => ({ role })) });
+				document.querySelector('#redis').hidden = false;
+				showRoles('DOWN', 'REPLICA', 'REPLICA')""");
+		assertThat(text("#redis-message")).startsWith("Server A is being replaced");
+		browser.executeScript("setInterval(() => showRoles('REPLICA', 'MASTER', 'REPLICA'), 100)");
+		await().untilAsserted(() -> assertThat(text("#redis-message")).startsWith("Server B became the master")
+			.endsWith(" is the leader."));
+	}
+
+	@Test
+	void instanceIsPausingOnlyUntilItHasPaused() {
+		Object labels = browser.executeScript("""
+				const [instance] = instances;
+				setFault(instance, { kind: 'PAUSE', since: Date.now() });
+				return ['unknown', 'follower', 'paused', 'follower'].map((state) => {
+					instance.state = state;
+					renderInstance(instance);
+					return instance.status.firstChild.textContent;
+				})""");
+		assertThat(labels).isEqualTo(List.of("Connecting", "Pausing…", "Paused", "Follower"));
 	}
 
 	@Test
