@@ -69,9 +69,9 @@ final class BlockingInstance extends Instance {
 	}
 
 	@Override
-	boolean usesConnection(Manager database) {
+	int connectionsInUse(Manager database) {
 		HikariPoolMXBean pool = pool(database).getHikariPoolMXBean();
-		return pool != null && pool.getActiveConnections() > 0;
+		return (pool != null) ? pool.getActiveConnections() : 0;
 	}
 
 	private DataSource dataSource(Manager database) {

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 
 import io.dlock.internal.transaction.comparison.Step.Manager;
@@ -24,14 +25,18 @@ final class Comparison implements AutoCloseable {
 	/** Most simplifications of a stalled program stall too. */
 	private static final Duration STALL_WHILE_SHRINKING = Duration.ofSeconds(1);
 
+	private static final List<Manager> DATABASES = List.of(Manager.FIRST, Manager.SECOND);
+
 	/** How many runs had each kind of outcome, which shows that the test is not idle. */
 	final Map<String, Integer> counts = new TreeMap<>();
 
 	private final Environment environment;
 
-	private final Instance control;
+	private final List<String> properties;
 
-	private final List<Instance> instances;
+	private Instance control;
+
+	private List<Instance> instances;
 
 	/**
 	 * Starts the control, and two instances with dlock.
@@ -39,12 +44,18 @@ final class Comparison implements AutoCloseable {
 	 */
 	Comparison(Environment environment, List<String> properties) {
 		this.environment = environment;
-		this.control = environment.start(Stream.concat(properties.stream(), Stream.of("dlock.enabled=false")).toList());
-		for (Manager database : List.of(Manager.FIRST, Manager.SECOND)) {
+		this.properties = properties;
+		startInstances();
+	}
+
+	private void startInstances() {
+		this.control = this.environment
+			.start(Stream.concat(this.properties.stream(), Stream.of("dlock.enabled=false")).toList());
+		for (Manager database : DATABASES) {
 			this.control.update(database,
 					"CREATE TABLE IF NOT EXISTS work (run INT, step VARCHAR(99), PRIMARY KEY (run, step))");
 		}
-		this.instances = List.of(environment.start(properties), environment.start(properties));
+		this.instances = List.of(this.environment.start(this.properties), this.environment.start(this.properties));
 		// A store that has just been created grants no lock for a moment.
 		this.instances.forEach((instance) -> instance.locks().obtain("ready").run(Thread::onSpinWait));
 	}
@@ -131,18 +142,34 @@ final class Comparison implements AutoCloseable {
 		return models.size() == 2 && TransactionModel.canDeadlock(models.get(0), models.get(1));
 	}
 
-	/** A reactive transaction does not wait for the release of its locks. */
+	/**
+	 * With some programs, Spring leaks a connection even under an ordinary lock. New
+	 * instances then keep that leak from hiding a later one.
+	 */
 	private @Nullable Fault findLeak(Program program) {
+		boolean controlLeaks = !eventually(
+				() -> DATABASES.stream().allMatch((it) -> this.control.connectionsInUse(it) == 0));
+		Fault leak = eventually(() -> findHeld(program) == null) ? null : findHeld(program);
+		if (controlLeaks && leak == null) {
+			count("leaks in the control");
+			close();
+			startInstances();
+		}
+		return leak;
+	}
+
+	/** A reactive transaction does not wait for the release of its locks. */
+	private static boolean eventually(Callable<Boolean> condition) {
 		try {
 			await().pollInSameThread()
 				.pollDelay(Duration.ZERO)
 				.pollInterval(Duration.ofMillis(2))
 				.atMost(STALL)
-				.until(() -> findHeld(program) == null);
-			return null;
+				.until(condition);
+			return true;
 		}
 		catch (ConditionTimeoutException _) {
-			return findHeld(program);
+			return false;
 		}
 	}
 
@@ -152,12 +179,12 @@ final class Comparison implements AutoCloseable {
 				return new Fault(program, "Lock '" + key + "' is still held");
 			}
 		}
-		for (Instance instance : this.instances) {
-			for (Manager database : List.of(Manager.FIRST, Manager.SECOND)) {
-				if (instance.usesConnection(database)) {
-					return new Fault(program,
-							"A connection is still in use. In the control: " + this.control.usesConnection(database));
-				}
+		for (Manager database : DATABASES) {
+			int actual = this.instances.stream().mapToInt((instance) -> instance.connectionsInUse(database)).sum();
+			int expected = this.control.connectionsInUse(database);
+			if (actual > expected) {
+				return new Fault(program,
+						"Connections in use: %s with dlock, %s in the control".formatted(actual, expected));
 			}
 		}
 		return null;

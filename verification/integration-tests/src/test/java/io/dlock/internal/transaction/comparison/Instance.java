@@ -41,7 +41,7 @@ abstract class Instance implements AutoCloseable {
 	/** Returns the first column of each row. */
 	abstract List<String> query(Manager database, String sql);
 
-	abstract boolean usesConnection(Manager database);
+	abstract int connectionsInUse(Manager database);
 
 	abstract void transact(Transaction transaction, Runnable body);
 

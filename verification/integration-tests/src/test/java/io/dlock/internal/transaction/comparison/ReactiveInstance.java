@@ -108,8 +108,8 @@ final class ReactiveInstance extends Instance {
 	}
 
 	@Override
-	boolean usesConnection(Manager database) {
-		return pool(database).getMetrics().orElseThrow().acquiredSize() > 0;
+	int connectionsInUse(Manager database) {
+		return pool(database).getMetrics().orElseThrow().acquiredSize();
 	}
 
 	@Override
