@@ -186,8 +186,8 @@ final class LeaseState implements TransactionLeaseView {
 		return this.threadLeases == registry;
 	}
 
-	ThreadLeases.Scope enter() {
-		return this.threadLeases.enter(this);
+	ThreadLeases.Scope enter(boolean untilCommit) {
+		return this.threadLeases.enter(this, untilCommit);
 	}
 
 	<T, E extends Throwable> T runCallback(LockedCallable<T, E> work) throws E {
@@ -223,7 +223,7 @@ final class LeaseState implements TransactionLeaseView {
 
 	@Override
 	public <T, E extends Throwable> T call(LockedCallable<T, E> work) throws E {
-		try (ThreadLeases.Scope scope = this.threadLeases.enter(this)) {
+		try (ThreadLeases.Scope scope = enter(true)) {
 			return work.call();
 		}
 	}

@@ -1,5 +1,7 @@
 package io.dlock.internal.transaction;
 
+import java.util.List;
+
 import javax.sql.DataSource;
 
 import io.dlock.LockRegistry;
@@ -25,6 +27,7 @@ import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionManager;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
+import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.interceptor.MatchAlwaysTransactionAttributeSource;
 import org.springframework.transaction.interceptor.TransactionInterceptor;
@@ -81,6 +84,13 @@ class TransactionSelectorTests {
 	}
 
 	@Test
+	void reentrantMethodOutsideCallerTransactionDoesNotPassLockToIt() {
+		for (Runnable reentrant : List.<Runnable>of(this.orders::shipSeparately, this.orders::shipWithoutTransaction)) {
+			inTransaction("orders", () -> assertReleasedAfter(() -> this.orders.book(reentrant)));
+		}
+	}
+
+	@Test
 	void transactionWithoutResourceKeepsNoLock() {
 		Runnable lock = () -> this.locks.obtain("order").run(Thread::onSpinWait);
 		inTransaction("resourceless", () -> assertReleasedAfter(lock));
@@ -125,6 +135,22 @@ class TransactionSelectorTests {
 		@WithLock("order")
 		@Transactional
 		public void ship() {
+		}
+
+		@WithLock("order")
+		@Transactional(propagation = Propagation.REQUIRES_NEW)
+		public void shipSeparately() {
+		}
+
+		@WithLock("order")
+		@Transactional(propagation = Propagation.NOT_SUPPORTED)
+		public void shipWithoutTransaction() {
+		}
+
+		@WithLock("order")
+		@Transactional("ledger")
+		public void book(Runnable work) {
+			work.run();
 		}
 
 		@WithLock("order")
