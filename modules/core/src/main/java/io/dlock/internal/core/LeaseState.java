@@ -199,12 +199,12 @@ final class LeaseState implements TransactionLeaseView {
 	}
 
 	void bindToTransaction() {
-		this.threadLeases.bind(this, this.definition);
+		this.threadLeases.bind(this, true);
 	}
 
 	/** Joins the current transaction together with the other leases of a group. */
 	void joinTransaction(List<LeaseState> group, LeaseDefinition requested) {
-		this.threadLeases.join(group, requested);
+		this.threadLeases.join(group, requested.options().untilCommit());
 	}
 
 	@Nullable Runnable protectTransactions(LeaseHandle.Registration registration) {
@@ -223,19 +223,20 @@ final class LeaseState implements TransactionLeaseView {
 
 	@Override
 	public <T, E extends Throwable> T call(LockedCallable<T, E> work) throws E {
-		try (ThreadLeases.Scope scope = enter(true)) {
+		try (ThreadLeases.Scope scope = enter(this.definition.options().untilCommit())) {
 			return work.call();
 		}
 	}
 
 	@Override
 	public boolean isHeldUntilCommit() {
-		return this.definition.options().untilCommit();
+		return this.definition.options().untilCommit()
+				|| this.threadLeases.handlesOfHolds(this).anyMatch(LeaseHandle::isUntilCommit);
 	}
 
 	@Override
 	public boolean isEnteredByCurrentThread() {
-		return this.threadLeases.hasHold(this);
+		return this.threadLeases.handlesOfHolds(this).findAny().isPresent();
 	}
 
 	InstanceStatus.HeldLock describe() {

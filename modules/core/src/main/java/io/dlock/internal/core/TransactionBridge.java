@@ -81,20 +81,20 @@ final class TransactionBridge {
 	}
 
 	/** See {@link TransactionBinding#beforeJoin}. */
-	void beforeJoin(LeaseDefinition definition, Duration age) {
-		if (definition.options().untilCommit()) {
+	void beforeJoin(String key, Duration age, boolean untilCommit) {
+		if (untilCommit) {
 			try {
-				this.binding.beforeJoin(definition.key(), age);
+				this.binding.beforeJoin(key, age);
 			}
 			catch (RuntimeException ex) {
-				throw failCommit(definition, ex);
+				throw failCommit(untilCommit, ex);
 			}
 		}
 	}
 
 	/** See {@link TransactionBinding#failCommit}. Returns the rejection. */
-	RuntimeException failCommit(LeaseDefinition definition, RuntimeException rejection) {
-		if (definition.options().untilCommit()) {
+	RuntimeException failCommit(boolean untilCommit, RuntimeException rejection) {
+		if (untilCommit) {
 			this.binding.failCommit(rejection);
 		}
 		return rejection;
@@ -130,23 +130,19 @@ final class TransactionBridge {
 		return this.lossCount.get();
 	}
 
-	/**
-	 * Gives the current transaction, if any, handles that keep leases until it ends.
-	 * @param definition the caller's definition, which on reentry may differ from the
-	 * leases'
-	 */
-	void bind(List<LeaseState> leases, LeaseDefinition definition) {
-		if (!definition.options().untilCommit()) {
+	/** Gives the current transaction, if any, handles that keep leases until it ends. */
+	void bind(List<LeaseState> leases, boolean untilCommit) {
+		if (!untilCommit) {
 			return;
 		}
 		try {
 			this.binding.bind(leases, (lease) -> {
 				LeaseHandle handle = LeaseHandle.share(lease);
-				return (handle != null) ? handle.ownedByCurrentThread() : null;
+				return (handle != null) ? handle.untilCommit(untilCommit).ownedByCurrentThread() : null;
 			});
 		}
 		catch (RuntimeException ex) {
-			throw failCommit(definition, ex);
+			throw failCommit(untilCommit, ex);
 		}
 	}
 

@@ -25,7 +25,9 @@ public interface TransactionLeaseView extends Lease {
 	 */
 	CompletableFuture<Void> revalidate();
 
-	/** Returns whether a transaction under this lease needs the lease to commit. */
+	/**
+	 * Returns whether a transaction that this thread begins needs the lease to commit.
+	 */
 	boolean isHeldUntilCommit();
 
 	/**
