@@ -99,7 +99,7 @@ record LeaseDefinition(String key, LockKind kind, int limit, Duration ttl, LockO
 
 	IllegalStateException conflictWith(LeaseDefinition requested) {
 		return new IllegalStateException(("Cannot acquire %s of '%s' because the caller or its transaction holds %s"
-				+ " and could wait for itself. Release it first, or use another key")
+				+ " and could wait for itself. Release it and end any such transaction first, or use another key")
 			.formatted(requested.describeMode(), requested.key(), describeMode()));
 	}
 
